@@ -15,7 +15,7 @@ let executables: [Target] = [
     .executable(
         "Sources/Supervisor",
         on: [
-            "BenchRunner", "Check", "Daemon", "Export", "Init", "MaelstromRunner", "NodeWorker", "Send", "Simulate",
+            "BenchRunner", "Check", "DaemonAPI", "Export", "Init", "MaelstromRunner", "NodeWorker", "Send", "Simulate",
             "Wait", "WireProcess",
         ],
         optimised: .never
@@ -51,10 +51,10 @@ let tools: [Target] = [
 
 /// What keeps a cluster running, whatever program its nodes run.
 let cluster: [Target] = [
-    .library(
-        "Cluster/Daemon",
-        on: ["APIDescription", "DaemonNetwork", "Gossip", "MaelstromLines", "PageFiles", "Submitting"]
-    ),
+    .library("Cluster/DaemonAPI", on: ["APIDescription", "Daemon", "PageFiles"]),
+    .library("Cluster/Daemon", on: ["DaemonNetwork", "Gossip", "MaelstromLines", "NodeDisk", "Submitting"]),
+    .library("Cluster/NodeDisk", on: ["ClusterFiles", "EventLoop", "Planning"]),
+    .library("Cluster/Planning", on: ["ClusterConfig", "ControlAPI"]),
     .library("Cluster/DaemonNetwork", on: ["WireCalls"]),
     .library("Cluster/Wire/WireProcess", on: ["MaelstromLines", "WireCalls"]),
     .library("Cluster/Wire/WireCalls", on: ["ClusterFiles", "EventLoop", "WireModel"]),
@@ -101,7 +101,7 @@ let tests: [Target] =
         "Supervisor",
         "Tools/Workload", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
         "Tools/CommandKit", "Tools/Copies", "Tools/Send", "Tools/Wait", "Tools/Bench/BenchRunner", "Tools/LiveValues",
-        "Cluster/Daemon", "Cluster/DaemonNetwork", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls",
+        "Cluster/Planning", "Cluster/DaemonNetwork", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls",
         "Cluster/Wire/WireModel",
         "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig",
         "Cluster/Supervision", "Cluster/Maelstrom/MaelstromLines", "Cluster/Maelstrom/MaelstromModel",
@@ -112,6 +112,7 @@ let tests: [Target] =
         .unitTests(of: "Tools/Init", excluding: ["Cases"]),
         .unitTests(of: "Tools/Export", excluding: ["Cases"]),
         .unitTests(of: "Tools/Hunt/HuntModel", with: ["HuntSearch"]),
+        .unitTests(of: "Cluster/Daemon", with: ["DaemonAPI"]),
         .unitTests(of: "Cluster/ControlAPI", with: ["APIDescription"]),
         .unitTests(of: "Tools/Bench/BenchLoad", with: ["Gossip"]),
         .tests("SmokeTests", in: "Tests/EndToEnd/smoke", on: ["Supervisor"]),

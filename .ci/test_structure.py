@@ -10,6 +10,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[1]
 ARCHITECTURE = (ROOT / "docs/internals/architecture.md").read_text()
+DECLARATION = r"^(?:[a-z]+ )*(?:struct|class|enum|protocol|typealias) (\w+)"
 LEVELS = {"Supervisor": 5, "NodeWorker": 5, "Tools": 4, "Cluster": 3, "Mesh": 2, "Network": 1, "Base": 0}
 
 
@@ -106,18 +107,25 @@ def test_the_methods_that_the_walks_name_exist():
     assert [method for method in methods if not files_with(rf"\bfunc {method}\(")] == []
 
 
-def test_the_changes_of_a_node_are_computed_from_values():
-    """These files may use neither a live node, nor the services that read the disk and the clock."""
+def test_each_folder_of_the_daemon_uses_only_those_below_it():
+    """The order is that of the list at the top of Cluster.swift. A folder inside another one comes below that one."""
     daemon = ROOT / "Sources/Cluster/Daemon"
-    pure = ["Changes/Change", "Changes/NodeFacts", "Changes/NodeDiff", "Changes/NodeDiff+Jobs", "Programs/ProgramGuess"]
-    impure = r"^(?!\s*//).*\b(import Posix|Node|NodeRegistry|NodeStore|Platform|File|FileInfo|Directory|Timestamp|load)\b"
-    assert [name for name in pure if re.search(impure, (daemon / f"{name}.swift").read_text(), re.MULTILINE)] == []
+    order = re.findall(r"^//     (\w+)  ", (daemon / "Cluster.swift").read_text(), re.MULTILINE)
+    assert set(order) == {folder.name for folder in daemon.iterdir() if folder.is_dir()}
+
+    def depth(file):
+        folders = file.relative_to(daemon).parts[:-1]
+        return (order.index(folders[0]), len(folders)) if folders else (-1, 0)
+
+    code = {file: re.sub(r"//.*", "", file.read_text()) for file in daemon.rglob("*.swift")}
+    homes = {name: file for file, text in code.items() for name in re.findall(DECLARATION, text, re.MULTILINE)}
+    uses = {(file, name) for file, text in code.items() for name in re.findall(r"(?<![.\w])\w+", text) if name in homes}
+    assert [(file.name, name) for file, name in uses if depth(homes[name]) < depth(file)] == []
 
 
 def test_a_name_belongs_to_one_type():
     """Nested types are exempt, because the name of the outer type tells them apart."""
-    declaration = r"^(?:[a-z]+ )*(?:struct|class|enum|protocol|typealias) (\w+)"
-    names = Counter(name for file in files_with("") for name in re.findall(declaration, file.read_text(), re.MULTILINE))
+    names = Counter(name for file in files_with("") for name in re.findall(DECLARATION, file.read_text(), re.MULTILINE))
     assert names["Node"] == 1
     assert [name for name, count in names.items() if count > 1] == []
 
@@ -156,16 +164,17 @@ def test_nothing_searches_for_words_that_we_write():
 
 def test_one_place_chooses_a_driver():
     code = files_with(r"^(?!\s*//).*\b(ObservedNode|PipedNode|ReportingNode)\b")
-    assert {file.name for file in code if file.parent.name not in {"ObservedNodes", "ReportingNodes"}} == {"Drivers.swift"}
+    assert {file.parent.name for file in code} == {"Drivers"}
 
 
 def test_one_place_in_the_daemon_asks_what_a_node_runs():
-    assert {file.name for file in files_with(r"\bisBuiltIn\b", "Sources/Cluster/Daemon")} == {"ProgramTraits.swift"}
+    targets = [f"Sources/Cluster/{name}" for name in ("Planning", "NodeDisk", "Daemon", "DaemonAPI")]
+    assert {file.name for target in targets for file in files_with(r"\bisBuiltIn\b", target)} == {"ProgramTraits.swift"}
 
 
 def test_only_a_node_writes_its_properties():
     node = (ROOT / "Sources/Cluster/Daemon/Nodes/Node.swift").read_text()
-    assert re.findall(r"^    (?:lazy )?var [^{]*?$", node, re.MULTILINE) == []
+    assert re.findall(r"^    (?:package )?(?:lazy )?var [^{]*?$", node, re.MULTILINE) == []
 
 
 def test_only_the_server_stores_the_cluster():

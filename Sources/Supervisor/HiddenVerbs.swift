@@ -2,6 +2,8 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import Daemon
+import DaemonAPI
+import NodeDisk
 import Posix
 import WireCalls
 import WireProcess

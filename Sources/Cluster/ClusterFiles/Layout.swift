@@ -1,5 +1,5 @@
-import ClusterConfig
 import Posix
+import Supervision
 
 // The files of a cluster, as both the daemon and the commands use them. Layout names their paths.
 //
@@ -104,15 +104,8 @@ package struct Layout: Equatable, Sendable {
         return NodeName.number(ofName: String(Substring(name))) != nil
     }
 
-    /// Returns an absolute path as cluster.yaml would name it, such as `src/main.c` or `../lib`. A path that shares no
-    /// folder with the cluster's directory stays as it is.
-    package func name(of path: String) -> String {
-        let (own, other) = (directory.split(separator: "/"), path.split(separator: "/"))
-        let shared = zip(own, other).prefix { $0 == $1 }.count
-        if shared == 0 { return path }
-        let parts = own.dropFirst(shared).map { _ in ".." } + other.dropFirst(shared)
-        return parts.isEmpty ? "." : parts.joined(separator: "/")
-    }
+    /// Returns an absolute path as cluster.yaml would name it.
+    package func name(of path: String) -> String { path.relative(to: directory) }
 
     package func poolPath(of name: String) -> String { "\(nodePath(name))/transactions.json" }
 

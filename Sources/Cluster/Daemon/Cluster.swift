@@ -3,11 +3,31 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import DaemonNetwork
+import NodeDisk
+import Planning
 import Posix
 import Supervision
 
+// The daemon is one thread with one event loop. A part gets values and the few services that it uses, and reports events.
+// Each folder uses only those below it.
+//
+//     Operations   one type for each kind of request; ChangeExecutor carries out all that start nodes
+//     Changes      gathers the facts for a plan, and copies the template's changes
+//     Faults       faults of links, clocks and power; the target DaemonNetwork applies most of them
+//     Hooks        runs the hooks of cluster.yaml
+//     Data         refuses an edit that would start a node without its data
+//     Processes    the spawner for Linux
+//     Drivers      talk to the nodes' programs, or observe them
+//     StartChecks  refuse a start that cannot succeed on this machine
+//     Shared       the parts that all of the above use
+//     Mesh         feeds the links and pools into the `Mesh` of the target Planning
+//     Nodes        a Node carries out what its NodeLifecycle decides, with a Spawner and a NodeDriver
+//     Admission    decides who starts next, and which hook runs
+//     Logs         the events, the messages, and the rotation of logs
+//     Loop         waits for conditions, and delivers events one at a time
+
 /// Builds the parts of the daemon, and passes each event of a node or of the network to the parts that it concerns.
-final class Cluster {
+package final class Cluster {
     private enum Event {
         case registry(NodeRegistry.Event, Node)
         case node(Node.Event, Node)
@@ -19,19 +39,19 @@ final class Cluster {
     /// How long a client that wants to read messages waits for nodes that do not answer.
     private static let reporterTimeout: Duration = .seconds(1)
 
-    let parts: SharedParts
-    let platform: any Platform
-    let store: any NodeStore & IDStore
+    package let parts: SharedParts
+    package let platform: any Platform
+    package let store: any NodeStore & IDStore
     /// The address of the page, for the next daemon.
-    var page: PageRecord? { didSet { saver.changed() } }
+    package var page: PageRecord? { didSet { saver.changed() } }
     /// The ``ClusterRecord/compatibility`` to record. A daemon that starts no processes keeps the earlier number.
-    var compatibility = Version.compatibility
+    package var compatibility = Version.compatibility
     /// The ``ClusterRecord/variables`` of the earlier daemon, if this one starts no processes.
-    var earlierVariables: [String: String]?
+    package var earlierVariables: [String: String]?
     /// Called when cluster.yaml gives the page another address.
-    var pageChanged: () -> Void = {}
+    package var pageChanged: () -> Void = {}
     /// Called when the cluster is down, with whether its state is kept.
-    var ended: (_ keepsState: Bool) -> Void = { _ in }
+    package var ended: (_ keepsState: Bool) -> Void = { _ in }
 
     private let bootID: String
     private lazy var queue = SerialQueue<Event>(
@@ -42,28 +62,31 @@ final class Cluster {
         queue.requestSettling()
     }
     private var recordedProgress: MeshProgress?
-    private(set) lazy var saver = StateSaver(
+    package private(set) lazy var saver = StateSaver(
         loop: parts.loop,
         record: { [unowned self] in record },
         write: store.save,
         report: parts.events.warn
     )
-    private(set) lazy var hooks = Hooks(parts, gate, store, saver)
-    private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
-    private(set) lazy var changeReporter = ChangeReporter(parts, reader, finder)
-    private(set) lazy var deletedNodes = DeletedNodes(parts, store)
-    private(set) lazy var up = UpOperation(changes)
-    private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
+    package private(set) lazy var hooks = Hooks(parts, gate, store, saver)
+    package private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
+    package private(set) lazy var changeReporter = ChangeReporter(parts, reader, finder)
+    package private(set) lazy var deletedNodes = DeletedNodes(parts, store)
+    package private(set) lazy var up = UpOperation(changes)
+    package private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in
+        handle($0)
+    }
     private var nodes: NodeRegistry { parts.nodes }
     private(set) lazy var disposal = Disposal(parts, store, platform, saver)
     private lazy var executor = StepExecutor(nodes, gate, parts.loop)
 
-    init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
+    package init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
         self.parts = parts
         self.platform = platform
         self.store = store
         self.bootID = bootID
         gate.isOpen = parts.activity.current == .running
+        gate.dataLeftBehind = { FolderData(layout: $0.services.layout).obstacle(toMoving: $0, to: $0.wanted) }
         parts.network.opensPublishedPorts = gate.isOpen && parts.copy == nil
         if parts.copy != nil { parts.network.markAsCopy() }
         nodes.services = Node.Services(
@@ -112,10 +135,10 @@ final class Cluster {
         )
     }
 
-    var marks: DataMarks { DataMarks(nodes: nodes, reader: reader) }
-    private(set) lazy var requests = NodeRequests(changes: changes, disposal: disposal)
+    package var marks: DataMarks { DataMarks(nodes: nodes, reader: reader) }
+    package private(set) lazy var requests = NodeRequests(changes: changes, disposal: disposal)
 
-    func reset(_ request: Reset.Request, done: @escaping (Result<ResetResult, APIError>) -> Void) throws(APIError) {
+    package func reset(_ request: APIQuery, done: @escaping (Result<ResetResult, APIError>) -> Void) throws(APIError) {
         try Reset(
             request: request,
             parts: parts,
@@ -127,13 +150,25 @@ final class Cluster {
         ).begin()
     }
 
-    var undeletion: Undeletion {
+    package func cutPower(
+        of nodes: [Node],
+        _ cache: PageCache,
+        as query: APIQuery,
+        done: @escaping (Result<PowerCutResult, APIError>) -> Void
+    ) {
+        let tear = FileTear(keeping: query.tornShare, isAtSectors: query.isAtSectors, pattern: query.sectorPattern)
+        PowerCut(parts: parts, gate: gate, cache: cache, nodes: nodes, downtime: query.downtime, tear: tear).begin(
+            done: done
+        )
+    }
+
+    package var undeletion: Undeletion {
         Undeletion(parts: parts, disposal: disposal, executor: executor, hooks: hooks, saver: saver, up: up) {
             [unowned self] in record
         }
     }
 
-    func restore(_ record: ClusterRecord) throws(SystemCallError) {
+    package func restore(_ record: ClusterRecord) throws(SystemCallError) {
         saver.assumeSaved(record)
         let hasMoved = !record.isFrom(parts.layout)
         try Restoration(
@@ -174,7 +209,7 @@ final class Cluster {
 
     /// Called at the end of each turn of the loop. Returns whether anything had changed.
     @discardableResult
-    func turnEnded() -> Bool {
+    package func turnEnded() -> Bool {
         guard exchange(&parts.waiters.hasChanged, with: false) else { return false }
         hooks.runDue()
         parts.mesh.advance()

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Supervision
 
 /// What `status` says about the network.
 extension Network {

@@ -1,6 +1,6 @@
-import ClusterConfig
 import CommandKit
 import ControlAPI
+import Supervision
 
 /// Changes the faults of a cluster without losing a change that somebody else makes at the same time.
 struct FaultChange {

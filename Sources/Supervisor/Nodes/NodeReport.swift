@@ -1,9 +1,8 @@
 import Basics
-import ClusterConfig
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import JSON
+import Supervision
 
 /// The result of a command for each of several nodes.
 struct NodeReport {

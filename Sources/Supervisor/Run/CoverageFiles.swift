@@ -4,6 +4,7 @@ import ClusterFiles
 import Copies
 import JSON
 import Posix
+import Supervision
 
 /// Brings the coverage data that nodes have written in a copy to where their tools look for it.
 ///

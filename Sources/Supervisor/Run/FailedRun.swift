@@ -1,11 +1,11 @@
 import Basics
-import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
 import Copies
 import Inspect
 import Posix
+import Supervision
 
 /// Shows and keeps the evidence of a test that has failed, or whose nodes have crashed.
 struct FailedRun {

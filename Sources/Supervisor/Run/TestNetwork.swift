@@ -5,6 +5,7 @@ import CommandKit
 import ControlAPI
 import Copies
 import Posix
+import Supervision
 import WireCalls
 
 /// Keeps a test from the user's own cluster: has ``TestCalls`` translate its addresses, or else refuses to start it.

@@ -8,7 +8,7 @@ import Posix
 /// The parts of `up` that deal with changes. They are needed if the nodes' folders existed before, and under `--watch`.
 ///
 /// `up --update` sends the same request as any `up`. The daemon finds the changes and restarts the nodes; see
-/// Sources/Cluster/Daemon/Changes. The command runs the build before that, and says afterwards what has changed.
+/// Sources/Cluster/Planning/Plan. The command runs the build before that, and says afterwards what has changed.
 ///
 /// Even a plain `up` asks for comparisons `for: .update`, because it tells the user what `--update` would do.
 struct RepeatedUp {

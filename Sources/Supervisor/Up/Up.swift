@@ -7,7 +7,7 @@ import Init
 import Inspect
 import Posix
 
-// This folder has the command's side of `supervisor up`. The daemon's side is in Sources/Cluster/Daemon/Operations/Up.
+// This folder has the command's side of `supervisor up`. The daemon's side is in Sources/Cluster/Planning/Plan.
 //
 // This file has the first `up`, from reading cluster.yaml to the formed mesh. `RepeatedUp` has what is different when
 // the cluster existed before, which includes `--update`. Up+Foreground.swift has `--foreground` and `--watch`.

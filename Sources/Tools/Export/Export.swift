@@ -4,6 +4,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
+import Supervision
 import YAML
 
 // `export` turns cluster.yaml into a Deployment, and writes that in the format of an Engine.

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import Posix
+import Supervision
 
 /// Fills in the texts of nodes, with the host names and ports of another place.
 ///

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import Posix
+import Supervision
 
 extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import CommandKit
+import Supervision
 
 /// The names of a cluster's pods, and so of their volumes. They stay the same when the cluster grows or shrinks.
 struct PodNames {

@@ -1,7 +1,7 @@
 import Basics
 import ClusterConfig
-import ClusterFiles
 import Posix
+import Supervision
 import YAML
 
 /// The services of a compose file, and what they say about each other.

@@ -1,9 +1,8 @@
-import ClusterFiles
 import Basics
-import ClusterConfig
 import CommandKit
 import ControlAPI
 import JSON
+import Supervision
 
 /// Formats messages as lines with aligned columns:
 ///

@@ -1,10 +1,10 @@
 import Basics
-import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 extension Verb {
     package static let messages = Verb(

@@ -5,6 +5,7 @@ import CommandKit
 import ControlAPI
 import HuntModel
 import Posix
+import Supervision
 import WireCalls
 import Workload
 

@@ -1,12 +1,12 @@
 import Basics
 import ClusterConfig
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import EventLoop
 import Glibc
 import HuntModel
 import HuntStories
+import Supervision
 import Workload
 
 /// Writes values, and reads each node until it shows them. The reads go on whenever the cluster's loop turns.

@@ -10,6 +10,7 @@ import HuntRunner
 import HuntSearch
 import MaelstromModel
 import Posix
+import Supervision
 import Workload
 
 /// Runs one test: starts the nodes, lets clients ask while faults come and go, and then reads until the nodes agree.

@@ -7,6 +7,7 @@ import HuntStories
 import JSON
 import LiveValues
 import Posix
+import Supervision
 import Workload
 
 /// `send` for nodes that hunt.yaml describes.

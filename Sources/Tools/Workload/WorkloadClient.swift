@@ -7,6 +7,7 @@ import EventLoop
 import HuntModel
 import HuntStories
 import Posix
+import Supervision
 import Transport
 import WireCalls
 

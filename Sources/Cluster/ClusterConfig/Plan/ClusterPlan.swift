@@ -5,6 +5,8 @@ import Supervision
 //     Plan/       ClusterPlan holds every setting, with a RolePlan for each role, and derives the NodeSettings of each node
 //     Reading/    parses and validates cluster.yaml
 //     Template/   fills in the placeholders of a node's files and commands, and reads `.env`
+//     Files/      describes the files of nodes and programs: NameHint and FileKind tell code from data, and
+//                 RecordedInputs has what a process was started with
 //     Writing/    writes a plan as YAML or JSON
 
 /// The contents of cluster.yaml, validated and with all defaults filled in.

@@ -1,7 +1,9 @@
+import Supervision
+
 /// The ranges of the values in cluster.yaml.
 package enum ConfigLimits {
-    /// The most nodes of a cluster, and the highest node number. `AddNodes.maxCount` has the same limit for the control API.
-    package static let nodes = 1000
+    /// The most nodes of a cluster, and the highest node number.
+    package static let nodes = NodeName.maxNumber
     static let port = 65535
     static let basePort = 1...port - 1
     /// The range of a delay. More than a day is most likely a wrong unit.

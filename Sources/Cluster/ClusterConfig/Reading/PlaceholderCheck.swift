@@ -1,3 +1,4 @@
+import Supervision
 import YAML
 
 /// Finds wrong placeholders before any node is started.

@@ -1,4 +1,5 @@
 import Basics
+import Supervision
 import YAML
 
 /// Reports a `${NAME}` in a script if nothing can set that variable.

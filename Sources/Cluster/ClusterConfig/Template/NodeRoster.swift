@@ -1,3 +1,5 @@
+import Supervision
+
 /// The nodes that the lists in a node's files were made of.
 ///
 /// With the same roster, a template renders differently only if somebody has edited it or cluster.yaml. That tells an edit

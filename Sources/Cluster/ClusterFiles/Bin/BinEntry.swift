@@ -1,7 +1,7 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import Posix
+import Supervision
 
 /// A folder in the ``Bin``, with everything that one command has deleted.
 ///

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import Glibc
 import Posix
+import Supervision
 
 /// What a copy has of the user's files.
 ///

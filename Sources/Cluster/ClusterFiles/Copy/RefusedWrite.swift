@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import Posix
 
 /// A write that a seal has refused, as far as a program's output tells: the text of the error, and a path on the same line.

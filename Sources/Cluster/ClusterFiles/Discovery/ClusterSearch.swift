@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import Posix
+import Supervision
 
 /// Finds the cluster that a user means, who may stand in a node's folder or at the root of a repository.
 package struct ClusterSearch {

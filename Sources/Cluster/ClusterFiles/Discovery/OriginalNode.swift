@@ -3,6 +3,7 @@ import ClusterConfig
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 /// A node-1 that the user has written. It runs in its place, and the other nodes are clones of it.
 package struct OriginalNode {

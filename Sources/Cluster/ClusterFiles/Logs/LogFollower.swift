@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import Posix
+import Supervision
 
 /// Reads and follows the logs of a cluster's nodes, including nodes that are added later.
 package final class LogFollower {

@@ -1,5 +1,6 @@
 import ClusterConfig
 import Posix
+import Supervision
 
 /// Distinguishes a folder that the supervisor made from any other with the same name.
 package enum FolderIdentity: Equatable, Sendable {

@@ -1,5 +1,6 @@
 import ClusterConfig
 import Posix
+import Supervision
 
 /// Returns a cluster to its owner after root has run it, as with `sudo supervisor up`.
 ///

@@ -1,3 +1,4 @@
+import ClusterConfig
 import Posix
 
 /// A folder that a package manager or a compiler fills. This is the only table of such folders.
@@ -56,4 +57,16 @@ package enum DependencyFolder: Sendable {
     static func isMarked(entries: [String]) -> Bool { entries.contains(cacheMark) || entries.contains(environmentMark) }
 
     private static func has(_ entry: String, in path: String) -> Bool { (try? FileInfo(at: "\(path)/\(entry)")) != nil }
+}
+
+extension NameHint {
+    /// Whether a folder often has other people's code or a compiler's output. It may also be the user's.
+    package static func mayBeForeign(folder name: String) -> Bool {
+        DependencyFolder(name).map { $0 != .possibleOutput } ?? false
+    }
+
+    /// Whether a path leads into a folder that only package managers and interpreters write to.
+    package static func isInPackage(_ path: String) -> Bool {
+        path.split(separator: "/").contains { DependencyFolder.certainNames.contains(String($0)) }
+    }
 }

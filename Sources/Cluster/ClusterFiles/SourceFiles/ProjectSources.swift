@@ -4,9 +4,6 @@ import Posix
 
 // The files that a user edits, and what a change of each means.
 //
-//     FileKind          turns the evidence about a file into source, artefact, data or unknown; NameHint knows the
-//                       names
-//     RecordedInputs    has what a process was started with
 //     WatchModeState    decides when a watch builds and updates
 //     ProjectSources    lists those of the whole project; it asks GitListing, or without git applies GitIgnore
 //     SourcePatterns    is the key `sources`, which names them outright

@@ -1,5 +1,6 @@
 import ClusterConfig
 import Posix
+import Supervision
 
 /// The files that a user edits, as they are at one moment. What cannot be read is left out.
 package struct SourceTree {

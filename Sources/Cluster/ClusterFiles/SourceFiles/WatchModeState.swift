@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import Posix
 

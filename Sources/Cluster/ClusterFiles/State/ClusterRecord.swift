@@ -119,16 +119,6 @@ package struct PageRecord: Equatable, Sendable {
     package static func makeKey() -> String { String(UInt128.random(in: .min ... .max), radix: 36) }
 }
 
-/// How far a node has joined the cluster, according to the hooks of cluster.yaml.
-package enum Membership: String, Sendable {
-    case new
-    /// The hook `adding` has run, so the node may start.
-    case prepared
-    /// The hook `ready` of its role has run, but the cluster's first nodes are not all ready yet.
-    case founder
-    case member
-}
-
 package struct NodeRecord: Equatable, Sendable {
     /// The latest process of the node, running or not.
     package struct Process: Equatable, Sendable {

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ControlAPI
 import JSON
+import Supervision
 
 /// The further names and ports that lead to a node, besides `node-N` and its own address.
 package struct NodeAliases: Equatable, Sendable {

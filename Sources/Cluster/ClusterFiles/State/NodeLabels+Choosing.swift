@@ -1,6 +1,6 @@
 import Basics
-import ClusterConfig
 import ControlAPI
+import Supervision
 
 /// Chooses the label of each node from its role and its host name.
 extension NodeLabels {

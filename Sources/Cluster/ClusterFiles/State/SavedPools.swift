@@ -1,5 +1,5 @@
-import ClusterConfig
 import Posix
+import Supervision
 
 /// Copies of the nodes' `transactions.json` from before a loop of transactions. The daemon saves them, and `restore` puts
 /// them back.

@@ -1,6 +1,5 @@
 import Basics
 import ClusterConfig
-import Glibc
 import Hashing
 import Posix
 
@@ -16,27 +15,15 @@ package struct InstalledFiles: Equatable, Sendable {
     /// The name under which a file is written before it replaces the old one, in the same folder.
     private static let temporaryName = ".supervisor.tmp"
     /// The planned version of a file that is about to be deleted.
-    private static let absent = File(source: Fingerprint(text: "-"), content: Fingerprint(text: "-"))
+    private static let absent = NodeFile.Record(source: Fingerprint(text: "-"), content: Fingerprint(text: "-"))
     private static let limitInBytes = 64 << 20
 
-    package struct File: Equatable, Sendable {
-        /// The fingerprint of the file in the template, before its placeholders were replaced.
-        package var source: Fingerprint
-        /// The fingerprint of the copy in the node's folder, as the supervisor has written it.
-        package var content: Fingerprint
-
-        package init(source: Fingerprint, content: Fingerprint) {
-            self.source = source
-            self.content = content
-        }
-    }
-
     /// The files by their path in the node's folder.
-    package var files: [String: File] = [:]
+    package var files: [String: NodeFile.Record] = [:]
     /// The cluster had these nodes when the placeholders were filled. Records of earlier releases lack the roster.
     package var roster: NodeRoster?
     /// The versions that a copy has set out to write, by path. The record has them until that copy is complete.
-    private var planned: [String: File] = [:]
+    private var planned: [String: NodeFile.Record] = [:]
 
     /// Whether a kill or an error has interrupted the latest copy. The folder may then have files of two versions.
     package var isUnfinished: Bool { !planned.isEmpty }
@@ -51,7 +38,7 @@ package struct InstalledFiles: Equatable, Sendable {
 
     /// Reads the record of a node's folder. Without a readable one no file counts as ours, and none is replaced.
     package init(in folder: String) {
-        guard let bytes = try? Posix.File.read("\(folder)/\(Self.fileName)", limitInBytes: Self.limitInBytes) else {
+        guard let bytes = try? File.read("\(folder)/\(Self.fileName)", limitInBytes: Self.limitInBytes) else {
             return
         }
         for line in bytes.split(separator: UInt8(ascii: "\n")) {
@@ -61,7 +48,7 @@ package struct InstalledFiles: Equatable, Sendable {
             }
             let parts = line.trimmingPrefix(Self.plannedMark).split(separator: " ", maxSplits: 2).map(String.init)
             guard parts.count == 3 else { continue }
-            let file = File(source: Fingerprint(text: parts[0]), content: Fingerprint(text: parts[1]))
+            let file = NodeFile.Record(source: Fingerprint(text: parts[0]), content: Fingerprint(text: parts[1]))
             if line.hasPrefix(Self.plannedMark) { planned[parts[2]] = file } else { files[parts[2]] = file }
         }
         // Only the disk knows how far an interrupted copy has come.
@@ -89,7 +76,7 @@ package struct InstalledFiles: Equatable, Sendable {
             }
         }
         let path = "\(folder)/\(Self.fileName)"
-        try Posix.File.replace(path, with: Array(text.utf8), isDurable: false, through: Self.temporaryName)
+        try File.replace(path, with: Array(text.utf8), isDurable: false, through: Self.temporaryName)
     }
 
     // MARK: Changing a folder
@@ -115,7 +102,7 @@ package struct InstalledFiles: Equatable, Sendable {
         try record.write(in: folder)
 
         for path in deleted {
-            try Posix.File.remove("\(folder)/\(path)")
+            try File.remove("\(folder)/\(path)")
             record.files[path] = nil
         }
         for file in files {
@@ -128,9 +115,9 @@ package struct InstalledFiles: Equatable, Sendable {
 
     /// Removes what a kill has left half written.
     package func removeTemporaryFiles(in folder: String) throws(SystemCallError) {
-        for place in Set(["."] + planned.keys.map { Posix.File.split($0).folder }) {
+        for place in Set(["."] + planned.keys.map { File.split($0).folder }) {
             let path = "\(place)/\(Self.temporaryName)"
-            if case .content = try Self.occupant(of: path, in: folder) { try Posix.File.remove("\(folder)/\(path)") }
+            if case .content = try Self.occupant(of: path, in: folder) { try File.remove("\(folder)/\(path)") }
         }
     }
 
@@ -165,41 +152,18 @@ package struct InstalledFiles: Equatable, Sendable {
         guard let info = try FileInfo.ifExists(at: place) else { return .nothing }
         if info.kind == .symbolicLink { return .content(Fingerprint(ofLinkTo: try Directory.linkTarget(place))) }
         guard info.kind == .regular, info.sizeInBytes <= TemplateWalk.maxBytes else { return .other }
-        return .content(Fingerprint(of: try Posix.File.read(place, limitInBytes: .max - 1)))
+        return .content(Fingerprint(of: try File.read(place, limitInBytes: .max - 1)))
     }
 }
 
-extension NodeFile {
-    /// Puts the file in the place of whatever has its name. A regular file appears whole or not at all.
-    fileprivate func replace(in folder: String, through temporaryName: String) throws(SystemCallError) {
-        let place = "\(folder)/\(path)"
-        // A file or a link may take the place of a folder that is empty now.
-        if kind != .folder { _ = rmdir(place) }
-        guard kind == .regular else {
-            try File.remove(place)
-            return try create(in: folder)
-        }
-        try Directory.createParents(of: place)
-        try PythonCache.removeStaleCode(of: place)
-        try File.replace(place, with: contents, mode: installedMode, isDurable: false, through: temporaryName)
-    }
-}
-
-/// Tells contents of files apart: the first half of their SHA-256.
-package struct Fingerprint: Hashable, Sendable {
-    package let text: String
-
-    package init(text: String) {
-        self.text = text
-    }
-
+extension Fingerprint {
     package init(of contents: [UInt8]) {
         let digest = SHA256.hash(contents)
-        text = String(UInt128(digest.word0) << 64 | UInt128(digest.word1), radix: 36)
+        self.init(text: String(UInt128(digest.word0) << 64 | UInt128(digest.word1), radix: 36))
     }
 
     /// Creates the fingerprint of a symbolic link, which differs from that of any file.
     init(ofLinkTo target: String) {
-        text = "link-" + Fingerprint(of: Array(target.utf8)).text
+        self.init(text: "link-" + Fingerprint(of: Array(target.utf8)).text)
     }
 }

@@ -26,8 +26,8 @@ package struct TemplateFolder: Sendable {
         /// Whether a node's copy differs from it, because placeholders are replaced.
         let isRendered: Bool
 
-        func record(of contents: [UInt8]) -> InstalledFiles.File {
-            InstalledFiles.File(source: fingerprint, content: isRendered ? Fingerprint(of: contents) : fingerprint)
+        func record(of contents: [UInt8]) -> NodeFile.Record {
+            NodeFile.Record(source: fingerprint, content: isRendered ? Fingerprint(of: contents) : fingerprint)
         }
     }
 

@@ -1,4 +1,5 @@
 import JSON
+import Supervision
 
 /// The body of `POST /v1/nodes`: start existing nodes, and create new ones.
 package struct AddNodes: Equatable, Sendable {
@@ -13,7 +14,7 @@ package struct AddNodes: Equatable, Sendable {
         case present
     }
 
-    package static let maxCount = 1000
+    package static let maxCount = NodeName.maxNumber
 
     package var amount: Amount
     /// The role of the nodes that ``Amount/more(_:)`` adds. Nil means the only role with several nodes.

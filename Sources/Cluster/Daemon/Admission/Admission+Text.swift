@@ -5,7 +5,7 @@ import Supervision
 /// Says what nodes and hooks wait for.
 extension Admission {
     /// Returns why a node that should start has no process yet; nil if neither `setup` nor an earlier role is the reason.
-    func reasonToWait(of node: Node) -> Sentence? {
+    package func reasonToWait(of node: Candidate) -> Sentence? {
         guard node.state == .starting, !node.hasProcess, !node.wanted.awaitsID else { return nil }
         if awaitsSetup(node) { return "waits for the hook `setup`" }
         let awaited = awaited(by: node)

@@ -1,5 +1,5 @@
 import ClusterConfig
-import ClusterFiles
+import Planning
 import Supervision
 
 // Admission decides who starts next, and which hook runs. The StartGate holds the nodes that wait, and Hooks runs the hooks.
@@ -12,7 +12,7 @@ import Supervision
 // cluster that has members already, in place of `adding` and `added`.
 
 /// What ``Admission`` knows of a node.
-protocol AdmissionCandidate {
+package protocol AdmissionCandidate {
     var wanted: NodeSettings { get }
     var state: NodeState { get }
     var membership: Membership { get }
@@ -31,25 +31,25 @@ extension AdmissionCandidate {
     var isReadyOrDone: Bool { state == .ready || isDone }
 }
 
-enum StartCondition {
+package enum StartCondition {
     /// Closed connections block one of the node's ports.
     case freePort
     /// The program may dial only once, so one of its known peers should listen by then.
     case knownPeer
 }
 
-struct Admission<Node: AdmissionCandidate> {
+package struct Admission<Candidate: AdmissionCandidate> {
     enum Decision {
         case start, wait
         /// The node starts as soon as one of these listens. They may need it to get ready, as for a quorum.
-        case startIfListening([Node])
+        case startIfListening([Candidate])
     }
 
     /// A hook, the node in which it runs, and the nodes that advance if it succeeds.
-    typealias Hook = (name: HookPlan.Name, node: Node, admitted: [Node])
+    typealias Hook = (name: HookPlan.Name, node: Candidate, admitted: [Candidate])
 
     /// Ordered by number.
-    let nodes: [Node]
+    let nodes: [Candidate]
     var isSetUp = false
     var pendingSteps = PendingSteps()
 
@@ -61,10 +61,10 @@ struct Admission<Node: AdmissionCandidate> {
     /// Whether a node cannot start until the hook `setup` has run.
     var awaitsSetup: Bool { nodes.contains { awaitsSetup($0) && $0.state == .starting && !$0.hasProcess } }
 
-    func awaitsSetup(_ node: Node) -> Bool { node.wanted.hooks.commands[.setup] != nil && !isSetUp && !hasMembers }
+    func awaitsSetup(_ node: Candidate) -> Bool { node.wanted.hooks.commands[.setup] != nil && !isSetUp && !hasMembers }
 
     /// Whether the hook `ready` of the node's role has yet to succeed.
-    func awaitsHookOfRole(_ node: Node) -> Bool {
+    func awaitsHookOfRole(_ node: Candidate) -> Bool {
         node.wanted.hooks.commands[.readyOfRole] != nil
             && !role(of: node).contains { [.founder, .member].contains($0.membership) }
     }
@@ -74,7 +74,7 @@ struct Admission<Node: AdmissionCandidate> {
     /// A role that has never started needs them all ready. Later, as after `down --keep`, a node waits only for those that
     /// are on their way. A node that has run waits only for those that the same request starts. A job with
     /// `job: always` is treated as if it had not run yet, because `up` may start it while its store recovers from a crash.
-    func awaited(by node: Node) -> [Node] {
+    package func awaited(by node: Candidate) -> [Candidate] {
         if node.wanted.prerequisites.isEmpty { return [] }
         let companions = pendingSteps.starts(awaitedBy: node.wanted.number)
         let hasRun = node.hasRun && node.wanted.job != .always
@@ -98,19 +98,21 @@ struct Admission<Node: AdmissionCandidate> {
     }
 
     /// Whether a node is ready or done, and no request is about to stop it.
-    func staysReady(_ node: Node) -> Bool { node.isReadyOrDone && pendingSteps.action(for: node.wanted.number) == nil }
+    func staysReady(_ node: Candidate) -> Bool {
+        node.isReadyOrDone && pendingSteps.action(for: node.wanted.number) == nil
+    }
 
-    func role(of node: Node) -> [Node] { nodes.filter { $0.wanted.role?.name == node.wanted.role?.name } }
+    func role(of node: Candidate) -> [Candidate] { nodes.filter { $0.wanted.role?.name == node.wanted.role?.name } }
 
-    private func hasMembers(inRoleOf node: Node) -> Bool { role(of: node).contains { $0.membership == .member } }
+    private func hasMembers(inRoleOf node: Candidate) -> Bool { role(of: node).contains { $0.membership == .member } }
 
     /// Whether the node has to wait for the hook `adding` before it starts for the first time.
-    func holdsBack(_ node: Node) -> Bool {
+    func holdsBack(_ node: Candidate) -> Bool {
         node.membership == .new && node.wanted.hooks.commands[.adding] != nil && hasMembers && !awaitsHookOfRole(node)
     }
 
     /// Decides whether a node that wants a process gets it now.
-    func decision(on node: Node) -> Decision {
+    func decision(on node: Candidate) -> Decision {
         let condition = node.startCondition
         if node.wanted.awaitsID || holdsBack(node) || condition == .freePort { return .wait }
         if awaitsSetup(node) || !awaited(by: node).isEmpty { return .wait }
@@ -150,7 +152,7 @@ struct Admission<Node: AdmissionCandidate> {
         // started. One case would deadlock: a member waits for a job, that job waits for a new store, and the store
         // waits for its hook `adding`. The hooks do not wait for such a member.
         let starting = nodes.filter { $0.membership == .member && $0.state == .starting && !$0.wanted.isJob }
-        let waitsForNewStore = { (member: Node) in
+        let waitsForNewStore = { (member: Candidate) in
             awaited(by: member).contains { job in job.wanted.isJob && awaited(by: job).contains(where: holdsBack) }
         }
         if !starting.allSatisfy(waitsForNewStore) { return nil }
@@ -159,7 +161,7 @@ struct Admission<Node: AdmissionCandidate> {
         }
         let ready = new.filter(\.isReadyOrDone)
         if let next = ready.first {
-            let hasHook = { (node: Node) in node.wanted.hooks.commands[.added] != nil }
+            let hasHook = { (node: Candidate) in node.wanted.hooks.commands[.added] != nil }
             return (.added, next, hasHook(next) ? [next] : ready.filter { !hasHook($0) })
         }
         // A consensus protocol takes one newcomer at a time.
@@ -171,17 +173,11 @@ struct Admission<Node: AdmissionCandidate> {
         }
     }
 
-    private func isComing(_ node: Node) -> Bool {
+    private func isComing(_ node: Candidate) -> Bool {
         switch node.state {
         case .starting: !holdsBack(node) && node.startCondition != .freePort && awaited(by: node).isEmpty
         case .stopping: node.isWanted
         case .created, .ready, .unready, .paused, .stopped, .backoff, .failed: false
         }
     }
-}
-
-extension Node: AdmissionCandidate {
-    var hasProcess: Bool { process != nil }
-    var skipsTurn: Bool { !options.restartsInTurn && history.exitedAt != nil }
-    var startCondition: StartCondition? { driver.startCondition }
 }

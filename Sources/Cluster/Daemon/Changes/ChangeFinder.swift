@@ -2,6 +2,8 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import NodeDisk
+import Planning
 import Posix
 
 /// A node, and how it differs from what the user's files say.
@@ -28,6 +30,7 @@ struct ChangeFinder {
     ) throws(APIError) -> [ComparedNode] {
         if chosen.isEmpty { return [] }
         let members = Members(nodes.all, joinedBy: joining)
+        let directory = layout.directory
         return try chosen.map { node throws(APIError) in
             let wanted = latest.settings(for: node)
             // There is nothing to compare with if the node's role has left cluster.yaml.
@@ -35,7 +38,7 @@ struct ChangeFinder {
                 return ComparedNode(node: node, diff: NodeDiff(wanted: wanted))
             }
             let facts = try facts(of: node, wanted, in: latest, among: members, detail: detail)
-            return ComparedNode(node: node, diff: NodeDiff(facts, in: layout))
+            return ComparedNode(node: node, diff: NodeDiff(facts, in: directory))
         }
     }
 
@@ -61,21 +64,27 @@ struct ChangeFinder {
                 return (started: old, wanted: new)
             }
         }
-        facts.program = programFacts(of: node, wanted, in: latest)
+        noteProgram(of: node, wanted, in: latest, into: &facts.program)
         facts.otherShellVariables = otherShellVariables(of: node, wanted, in: latest)
-        if wanted.isJob {
-            facts.job = JobFacts(wasServer: !start.settings.isJob, commandOfLastRun: start.commandOfLastRun)
-        }
+        facts.commandOfLastRun = start.commandOfLastRun
         return facts
     }
 
-    private func programFacts(of node: Node, _ wanted: NodeSettings, in latest: LoadedConfiguration) -> ProgramFacts {
-        let now = platform.inputs(of: wanted, environment: latest.environment)
-        let atStart = node.knownStart?.inputs
-        let outputs = now.possibleOutputs.keys.filter { name in
+    private func noteProgram(
+        of node: Node,
+        _ wanted: NodeSettings,
+        in latest: LoadedConfiguration,
+        into facts: inout ProgramFacts
+    ) {
+        facts.now = platform.inputs(of: wanted, environment: latest.environment)
+        facts.atStart = node.knownStart?.inputs
+        facts.libraries = node.ledger.mapped.paths
+        facts.changedLibraries = node.ledger.mapped.changed
+        facts.written = node.ledger.mapped.written
+        let outputs = facts.now.possibleOutputs.keys.filter { name in
             nodes.all.contains { $0.knownStart?.inputs?[name] == .output }
         }
-        return ProgramFacts(atStart: atStart, now: now, mapped: node.ledger.mapped, outputsOfAnyNode: Set(outputs))
+        facts.outputsOfAnyNode = Set(outputs)
     }
 
     private func otherShellVariables(of node: Node, _ wanted: NodeSettings, in latest: LoadedConfiguration) -> [String]

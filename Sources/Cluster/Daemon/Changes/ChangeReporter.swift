@@ -2,10 +2,11 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Planning
 import Posix
 
 /// Tells commands how the cluster differs from its files. It applies nothing.
-final class ChangeReporter {
+package final class ChangeReporter {
     private let applied: AppliedConfiguration
     private let layout: Layout
     private let nodes: NodeRegistry
@@ -30,7 +31,11 @@ final class ChangeReporter {
     /// - Parameters:
     ///   - shell: the variables of the user's command; nil for those that the cluster has.
     ///   - mode: the kind of start whose effect the comparison predicts.
-    func compareAll(_ scope: ComparisonScope = .nodes, in shell: [String: String]? = nil, for mode: StartMode = .plain)
+    package func compareAll(
+        _ scope: ComparisonScope = .nodes,
+        in shell: [String: String]? = nil,
+        for mode: StartMode = .plain
+    )
         -> Comparison
     {
         var latest = applied.current
@@ -187,14 +192,14 @@ final class ChangeReporter {
     // MARK: For the status
 
     /// Returns the name of the configuration file if it is invalid, or if some of its settings are not in force.
-    func unappliedFile() -> String? {
+    package func unappliedFile() -> String? {
         guard let latest = readForStatus() else { return layout.configName }
         let hasSameSizes = latest.plan.allRoles.map(\.nodes) == applied.current.plan.allRoles.map(\.nodes)
         return hasSameSizes && unappliedKeys(of: latest).isEmpty ? nil : layout.configName
     }
 
     /// Returns what has changed since a job with `job: once` has finished; nothing if the files cannot be compared.
-    func edits(ofFinished job: Node) -> [String] {
+    package func edits(ofFinished job: Node) -> [String] {
         guard job.isDone, job.jobKind == .once, !job.isPendingJob, let latest = readForStatus() else { return [] }
         do {
             try finder.store.reloadTemplate(latest.settings(for: job).template, for: .sources)

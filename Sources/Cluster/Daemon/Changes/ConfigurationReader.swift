@@ -2,6 +2,8 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import NodeDisk
+import Planning
 
 /// Reads cluster.yaml for a request, and checks that the running daemon can apply it.
 struct ConfigurationReader {
@@ -34,9 +36,11 @@ struct ConfigurationReader {
         let isUnchanged = plan == current.plan && environment == current.environment
         let latest = isUnchanged ? current : LoadedConfiguration(plan, environment: environment)
         let data = FolderData(layout: layout)
-        latest.renames = RoleRenames(of: nodes.all, in: plan, layout) { node in
+        let renames = RoleRenames(of: nodes.all, in: plan, layout) { node in
             !data.entries(of: node.lastStart.settings).isEmpty
         }
+        latest.renames = renames.names
+        latest.refusalOfRoles = renames.refusal
         return latest
     }
 

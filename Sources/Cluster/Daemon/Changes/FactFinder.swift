@@ -2,6 +2,8 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import NodeDisk
+import Planning
 
 /// Gathers the ``ClusterFacts`` for a request. It starts and stops no node, and writes no file.
 struct FactFinder {
@@ -18,7 +20,7 @@ struct FactFinder {
     ///
     /// - Throws: if cluster.yaml or a template has an error, or if the daemon cannot apply it.
     func gather(for request: ChangeRequest) throws(APIError) -> (ClusterFacts, LoadedConfiguration) {
-        var facts = ClusterFacts(applied.current.plan, applied: applied.current.plan, in: layout)
+        var facts = ClusterFacts(applied.current.plan, applied: applied.current.plan)
         facts.nodes = nodes.all.map(describe)
         var latest = applied.current
         var problem: APIError?
@@ -36,6 +38,8 @@ struct FactFinder {
 
         if request.additions != nil {
             facts.folders = try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan)
+            facts.directory = layout.directory
+            facts.configFile = layout.configFile
             facts.deleted = deleted.seats
             facts.isCreated = nodes.isCreated || CreationMark(layout).exists
         } else if request.needsClusterFile {

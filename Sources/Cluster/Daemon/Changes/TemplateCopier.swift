@@ -2,6 +2,8 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import NodeDisk
+import Planning
 import Posix
 
 /// Copies the template's changes into the folders of nodes.
@@ -76,7 +78,11 @@ struct TemplateCopier {
 
     /// Warns of files that have left the template, but that stay in a node because they may be data. The folder's record
     /// forgets them, so the warning comes only once.
-    func spare(_ paths: [String], in node: Node) throws(APIError) { try install(FileChanges(spared: paths), in: node) }
+    func spare(_ paths: [String], in node: Node) throws(APIError) {
+        var files = FileChanges()
+        files.spared = paths
+        try install(files, in: node)
+    }
 
     private func install(_ files: FileChanges, in node: Node) throws(APIError) {
         do {

@@ -2,9 +2,10 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Planning
 import Posix
 
-/// Finds what a program has stored in its working directory.
+/// Finds what a program has stored, so that an edit of cluster.yaml does not restart it in an empty folder.
 struct FolderData {
     /// The size of a pool without transactions, such as `[\n]\n`.
     private static let emptyPoolBytes: Int64 = 4
@@ -33,8 +34,8 @@ struct FolderData {
 
     /// Throws if a configuration would start a role or one of the covered nodes without its data.
     func check(_ latest: LoadedConfiguration, for covered: [Node], among all: [Node]) throws(APIError) {
-        if let refusal = latest.renames.refusal { throw refusal }
-        for (old, new) in latest.renames.names
+        if let refusal = latest.refusalOfRoles { throw refusal }
+        for (old, new) in latest.renames
         where covered.count(where: { $0.role == old }) < all.count(where: { $0.role == old }) {
             let advice = Advice.update(outOfDate: [], resuming: all.contains { $0.state == .paused })
             throw APIError(

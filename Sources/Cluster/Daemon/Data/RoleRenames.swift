@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Planning
 
 /// Pairs the roles that have left cluster.yaml with those that are new in it.
 ///
@@ -12,8 +13,6 @@ struct RoleRenames {
     private(set) var names: [String: String] = [:]
     /// Why the new roles must not start; nil if they may.
     private(set) var refusal: APIError?
-
-    init() {}
 
     /// - Parameter hasData: whether a node's program has stored anything in its working directory.
     init(of nodes: [Node], in plan: ClusterPlan, _ layout: Layout, hasData: (Node) -> Bool) {
@@ -30,7 +29,8 @@ struct RoleRenames {
             }
             if candidates.isEmpty { continue }
             let rivals = orphans.filter { $0.role != name }.map(\.wanted)
-            if let new = Self.successor(of: old, among: candidates, rivals: rivals) {
+            let match = RoleMatch(for: old.worker.command, among: candidates)
+            if match.isExact, let new = Self.successor(of: old, among: match.closest, rivals: rivals) {
                 names[name] = new.role?.name
                 continue
             }
@@ -44,11 +44,10 @@ struct RoleRenames {
                     || node.lastStart.settings.worksOutsideItsFolder(in: layout)
                         && candidates.contains { $0.workingDirectory == directory }
             }
-            let similar = candidates.first { new in
-                new.worker.command.program == old.worker.command.program
-                    || users.contains { $0.after.contains(new.role?.name ?? "") }
-            }
-            if let similar, old.isJob ? similar.worker.command == old.worker.command : holdsData {
+            let similar =
+                match.closest.first
+                ?? candidates.first { new in users.contains { $0.after.contains(new.role?.name ?? "") } }
+            if let similar, old.isJob ? match.isExact : holdsData {
                 refusal = Self.refusal(of: similar, beside: members, layout)
             }
         }

@@ -10,7 +10,7 @@ import WireCalls
 ///
 /// Code must not change under a running thread, so each process is stopped for a moment. They take turns, parents first: a
 /// parent in `vfork` cannot stop while its child is stopped, and a child that is forked later inherits the patch.
-final class ClockChange {
+package final class ClockChange {
     private static let pause: Duration = .milliseconds(1)
     /// How long all processes together may take to stop. A thread that waits for the disk stops only afterwards.
     private static let timeout: Duration = .seconds(5)
@@ -29,7 +29,9 @@ final class ClockChange {
     /// Whether the kernel has refused to change code through `/proc/PID/mem`, as `proc_mem.force_override` may demand.
     private var needsTracer = false
 
-    init(of node: Node, in network: Network, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
+    package init(of node: Node, in network: Network, to seconds: Int32, done: @escaping (APIError?) -> Void)
+        throws(APIError)
+    {
         guard let spawn = node.lifecycle.process, let process = try? node.spawner.record?.identity() else {
             throw Self.refusal(node, "it is not running")
         }
@@ -54,7 +56,7 @@ final class ClockChange {
     }
 
     /// Changes the processes that remain, and calls `done` after the last one.
-    func proceed() {
+    package func proceed() {
         while let process = waiting.first {
             let isLate = node.loop.now >= deadline
             do throws(SystemCallError) {

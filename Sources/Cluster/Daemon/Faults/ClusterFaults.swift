@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import Posix
+import Supervision
 
 // One value, Faults, describes all faults of links. ControlServer+LinkFaults validates a change, and ClusterFaults
 // saves it. The client gets its reply when the nodes and the wire process have applied the change.
@@ -14,7 +15,7 @@ import Posix
 //     a node's power          PowerCut kills the node, and its files lose what was not synchronised
 
 /// Keeps the faults between nodes, saves them, and reports each change.
-final class ClusterFaults {
+package final class ClusterFaults {
     /// More events at once would push all others out.
     private static let maxAnnounced = 20
 
@@ -22,7 +23,7 @@ final class ClusterFaults {
     private let events: EventLog
     private let saver: StateSaver
     private let changed: (Faults) -> Void
-    private(set) var current = Faults()
+    package private(set) var current = Faults()
 
     init(_ nodes: NodeRegistry, _ events: EventLog, _ saver: StateSaver, changed: @escaping (Faults) -> Void) {
         self.nodes = nodes
@@ -32,7 +33,7 @@ final class ClusterFaults {
     }
 
     /// Replaces the faults. Nothing changes if they cannot be saved.
-    func set(_ new: Faults) throws(SystemCallError) {
+    package func set(_ new: Faults) throws(SystemCallError) {
         let before = exchange(&current, with: new)
         current.revision = (before.revision ?? 0) + 1
         do {

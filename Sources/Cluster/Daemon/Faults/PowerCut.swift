@@ -20,9 +20,7 @@ import Supervision
 struct PowerCut {
     private static let timeout: Duration = .seconds(10)
 
-    let layout: Layout
-    let events: EventLog
-    let waiters: Waiters
+    let parts: SharedParts
     let gate: StartGate
     let cache: PageCache
     let nodes: [Node]
@@ -31,7 +29,7 @@ struct PowerCut {
     let tear: FileTear
 
     func begin(done: @escaping (Result<PowerCutResult, APIError>) -> Void) {
-        let (others, now) = (watchProcesses(), waiters.loop.now)
+        let (others, now) = (watchProcesses(), parts.waiters.loop.now)
         let restartAt = downtime.map { now + $0 }
         let spawns = nodes.map(\.process?.spawn)
         gate.hold(nodes)
@@ -43,7 +41,7 @@ struct PowerCut {
             others.isEmpty() && zip(nodes, spawns).allSatisfy { $0.process == nil || $0.process?.spawn != $1 }
         }
         _ = others.isEmpty()
-        waiters.once(areGone, orAfter: Self.timeout) {
+        parts.waiters.once(areGone, orAfter: Self.timeout) {
             let result = Result { () throws(APIError) in
                 guard areGone() else {
                     throw APIError(.conflict, "processes have not exited after SIGKILL; no file was changed")
@@ -63,15 +61,15 @@ struct PowerCut {
         var descendants = leaders.flatMap { ProcessTree.members(under: $0).dropFirst() }.compactMap {
             try? ProcessStat.read(pid: $0)
         }
-        let markers = nodes.map { layout.marker(of: $0.name) }
+        let markers = nodes.map { parts.layout.marker(of: $0.name) }
         return Orphans(
-            loop: waiters.loop,
-            find: { [layout] () throws(SystemCallError) in
-                let marked = try ProcessMarker.processes(of: layout)
+            loop: parts.waiters.loop,
+            find: { [parts] () throws(SystemCallError) in
+                let marked = try ProcessMarker.processes(of: parts.layout)
                 return exchange(&descendants, with: [])
                     + markers.flatMap { marked[$0] ?? [] }.filter { !leaders.contains($0.pid) }
             },
-            emptied: { [waiters] in waiters.hasChanged = true }
+            emptied: { [parts] in parts.waiters.hasChanged = true }
         )
     }
 
@@ -87,7 +85,7 @@ struct PowerCut {
             let lost = result.losses.filter { $0.node == node.name }.map(\.sentence)
             let message: Sentence =
                 "\(node: node.name): power cut; \(lost.isEmpty ? "nothing is lost" : ReadableText.few(lost))"
-            events.record(.faults, node: node.name, message: message)
+            parts.events.record(.faults, node: node.name, message: message)
         }
         return result
     }

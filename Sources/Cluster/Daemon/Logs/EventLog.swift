@@ -4,7 +4,7 @@ import Posix
 import Supervision
 
 /// The latest events of the cluster: in memory for clients that follow, and in `events.jsonl` for later.
-final class EventLog: FollowedLog {
+package final class EventLog: FollowedLog {
     /// Each watched value keeps a process reading the nodes, and the page has colours for only so many.
     private static let maxWatchedWaves = 4
 
@@ -15,7 +15,7 @@ final class EventLog: FollowedLog {
     /// The events that were last written to the file.
     private var newest: [ClusterEvent] = []
     /// The cursor of the last event in the file.
-    private(set) var lastCursor: Int
+    package private(set) var lastCursor: Int
     private var fileBytes: Int
     /// Whether the file lacks events or ends with half a line, because the daemon was killed or the disk was full.
     private var isDamaged: Bool
@@ -50,10 +50,10 @@ final class EventLog: FollowedLog {
     }
 
     /// The number of events so far.
-    var count: Int { lastCursor + unwritten.count }
+    package var count: Int { lastCursor + unwritten.count }
 
     /// Adds an event, to be written and sent at the end of the turn.
-    func record(
+    package func record(
         _ kind: ClusterEvent.Kind,
         code: ClusterEvent.Code? = nil,
         node: String? = nil,
@@ -88,13 +88,13 @@ final class EventLog: FollowedLog {
     }
 
     /// Reports a problem of the whole cluster, as an event and in the daemon's log.
-    func warn(_ message: String) {
+    package func warn(_ message: String) {
         DaemonLog.write(message)
         record(.warning, message: Sentence(message))
     }
 
     /// Adds an event if the report has news, and returns whether further reports on its value are of use.
-    func record(_ report: Wave) -> Bool {
+    package func record(_ report: Wave) -> Bool {
         var wave = report
         wave.seen = []
         let isOutdated =
@@ -116,21 +116,21 @@ final class EventLog: FollowedLog {
     }
 
     /// Returns all events after a cursor.
-    func portion(after cursor: Int) -> (text: [UInt8], last: Int) {
+    package func portion(after cursor: Int) -> (text: [UInt8], last: Int) {
         // A reader that keeps up needs only the newest events, which need not be parsed again.
         let events = newest.first?.cursor == cursor + 1 ? newest : events(after: cursor)
         return (events.flatMap { Array($0.serverSentText.utf8) }, lastCursor)
     }
 
-    func readerJoined(rate: Int, _ start: @escaping () -> Void) {
+    package func readerJoined(rate: Int, _ start: @escaping () -> Void) {
         readerCount += 1
         start()
     }
 
-    func readerLeft(rate: Int) { readerCount -= 1 }
+    package func readerLeft(rate: Int) { readerCount -= 1 }
 
     /// Writes the events of this turn to the file. Only then may clients see them.
-    func flush() {
+    package func flush() {
         guard !unwritten.isEmpty, !isClosed else { return }
         lastCursor = count
         let current = labels()
@@ -141,13 +141,13 @@ final class EventLog: FollowedLog {
 
     /// Flushes the last events. Later ones are ignored, because the file is about to be deleted or written by another
     /// daemon.
-    func close() {
+    package func close() {
         flush()
         isClosed = true
     }
 
     /// Writes the kept events again, because their file was deleted.
-    func restore() {
+    package func restore() {
         isDamaged = true
         if !isClosed { write([]) }
     }

@@ -3,7 +3,7 @@ import ClusterFiles
 import Posix
 
 /// Notices when a node's log leaves its path, and brings the lines that the process writes afterwards back there.
-final class LogRescue {
+package final class LogRescue {
     /// How long to wait before recreating a deleted log. An `rm -r` that is still running would fail on the new file.
     private static let delay: Duration = .seconds(1)
 

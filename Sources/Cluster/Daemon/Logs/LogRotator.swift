@@ -9,7 +9,7 @@ import Posix
 /// A log is watched for one write, then checked after ``pause``. An idle log costs nothing, a busy one a check per
 /// second. A user's program may log without timestamps, so the rotator checks such logs more often and records when
 /// they grow. A separate process performs the rotation (``LogRotation/verb``), because it waits for the disk.
-final class LogRotator: EventSource {
+package final class LogRotator: EventSource {
     /// The time between two checks of a log.
     private static let pause: Duration = .seconds(1)
     /// The least time between two checks of a log whose growth is noted.
@@ -58,7 +58,7 @@ final class LogRotator: EventSource {
     /// Starts watching a log. Call again if the log was deleted and recreated.
     ///
     /// - Parameter notesGrowth: whether to note when the log grows, for lines without a time.
-    func startWatching(_ path: String, notingGrowth notesGrowth: Bool = false, rescue: LogRescue? = nil) {
+    package func startWatching(_ path: String, notingGrowth notesGrowth: Bool = false, rescue: LogRescue? = nil) {
         rescues[path] = rescue
         growing[path] = notesGrowth ? growing[path] ?? LogGrowthNotes(ofLog: path) : nil
         switch logs[path] {
@@ -96,7 +96,7 @@ final class LogRotator: EventSource {
     /// Whether a rotation of a log that is no longer watched is still running.
     var isFinishing: Bool { !finishing.isEmpty }
 
-    override func ready(_ readiness: Readiness) {
+    package override func ready(_ readiness: Readiness) {
         DaemonLog.noting {
             for changed in try watch.changes() {
                 let path = logs[changed] == nil ? rescues.first { $1.strayPath == changed }?.key ?? changed : changed

@@ -7,7 +7,7 @@ import WireModel
 /// The newest messages between nodes. Workers report them while somebody watches, the wire process always does.
 ///
 /// Messages are kept as they were reported and decoded only for those who read them, since most are never read.
-final class MessageLog: FollowedLog {
+package final class MessageLog: FollowedLog {
     /// The most memory for messages; beyond it the oldest ones are dropped.
     static let maxBytes = 4 << 20
     /// How long messages are recorded after the last client has gone, so that repeated commands miss none.
@@ -32,7 +32,7 @@ final class MessageLog: FollowedLog {
 
     /// The oldest first.
     private var blocks: [Block] = []
-    private(set) var lastCursor: Int
+    package private(set) var lastCursor: Int
     /// The second of the last decoded message, as text without its fraction: formatting a date takes longer than
     /// everything else about a message.
     private var second: (microseconds: Int64, text: Substring) = (.min, "")
@@ -47,7 +47,7 @@ final class MessageLog: FollowedLog {
     private var unwatchedSince: Int64?
     private(set) var isWatched = false
     /// Whether messages are reported only while somebody watches, as workers do; the wire process always reports.
-    var isFedOnDemand = true
+    package var isFedOnDemand = true
     /// How many nodes share ``perSecond``.
     var reporterCount = 0 { didSet { shareRate() } }
     /// How many messages a second each node may report one by one; nil while nobody watches.
@@ -91,7 +91,7 @@ final class MessageLog: FollowedLog {
     // MARK: Reading
 
     /// If messages after the cursor are gone, the first event says how many. Cursor 0 asks for those that are there.
-    func portion(after cursor: Int) -> (text: [UInt8], last: Int) {
+    package func portion(after cursor: Int) -> (text: [UInt8], last: Int) {
         var text: [UInt8] = []
         var last = cursor
         let oldest = blocks.first?.first ?? lastCursor + 1
@@ -164,7 +164,7 @@ final class MessageLog: FollowedLog {
 
     // MARK: Watching
 
-    func readerJoined(rate: Int, _ start: @escaping () -> Void) {
+    package func readerJoined(rate: Int, _ start: @escaping () -> Void) {
         rates.append(rate)
         ratesChanged()
         endOfWatch.cancel()
@@ -172,7 +172,7 @@ final class MessageLog: FollowedLog {
         catchUp(start)
     }
 
-    func readerLeft(rate: Int) {
+    package func readerLeft(rate: Int) {
         if let index = rates.firstIndex(of: rate) { rates.remove(at: index) }
         guard rates.isEmpty else { return ratesChanged() }
         endOfWatch.set(after: Self.watchAfterLastReader)

@@ -1,11 +1,12 @@
 import ControlAPI
 import DaemonNetwork
 import EventLoop
+import Planning
 import Supervision
 
 /// Holds the ``Mesh``, gives it the time, and has the kernel's table read if no wire reports the links.
-final class MeshTracker {
-    private(set) var current: Mesh
+package final class MeshTracker {
+    package private(set) var current: Mesh
     private let nodes: NodeRegistry
     private let network: Network
     private let waiters: Waiters
@@ -43,7 +44,7 @@ final class MeshTracker {
         introductions.advance()
     }
 
-    func progress(during hook: String?) -> MeshProgress { current.progress(during: hook) }
+    package func progress(during hook: String?) -> MeshProgress { current.progress(during: hook) }
 
     /// Returns the nodes to which a node has connections. Returns nil if it has no process, or if no link has been seen
     /// in the cluster.
@@ -52,5 +53,5 @@ final class MeshTracker {
     }
 
     func checkLinksSoon() { kernel?.changed() }
-    func refresh() { kernel?.refresh() }
+    package func refresh() { kernel?.refresh() }
 }

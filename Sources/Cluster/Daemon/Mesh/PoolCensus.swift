@@ -8,7 +8,7 @@ import Supervision
 ///
 /// Equal pools on the ready nodes do not show that the mesh has everything. So `status` and `wait` ask here what else
 /// there is, `remove` asks who should take over a pool, and the daemon asks before it cleans up after a failed start.
-final class PoolCensus {
+package final class PoolCensus {
     /// A removed node's pool on its way to another node, the *heir*.
     final class Handover {
         fileprivate let node: String
@@ -40,14 +40,14 @@ final class PoolCensus {
     // MARK: Ready nodes
 
     /// The ready nodes that report their own pools. Those that have caught up and have no problems come first.
-    var readyMembers: [Node] {
+    package var readyMembers: [Node] {
         let members = nodes.all.filter { $0.state == .ready && $0.driver.member != nil }
         let isWell = { (node: Node) in node.driver.member?.isUpToDateAndWell == true }
         return members.filter(isWell) + members.filter { !isWell($0) }
     }
 
     /// Returns the pool that a node has last reported, whatever its state is now.
-    func lastPool(of node: Node) -> PoolReport? { mesh.current.lastPools[node.name] }
+    package func lastPool(of node: Node) -> PoolReport? { mesh.current.lastPools[node.name] }
 
     // MARK: Handovers
 
@@ -64,10 +64,10 @@ final class PoolCensus {
     // MARK: All other places
 
     /// Whether a removed node has left a pool file, which may be the only copy of its transactions.
-    var hasRemovedPools: Bool { files.mayExist }
+    package var hasRemovedPools: Bool { files.mayExist }
 
     /// The places that may have transactions which the ready nodes lack.
-    var otherPools: [OtherPool] { handovers.map(describe) + restingPools + keptFiles }
+    package var otherPools: [OtherPool] { handovers.map(describe) + restingPools + keptFiles }
 
     private func describe(_ handover: Handover) -> OtherPool {
         let amount = handover.transactions.map { "its " + ReadableText.count($0, "transaction") } ?? "its pool"

@@ -9,7 +9,7 @@ import Supervision
 /// The node's status, and its record in the state file.
 extension Node {
     /// Whether the node is to have a process, now or after a stop or a backoff.
-    var isWanted: Bool { lifecycle.record.intent == .running }
+    package var isWanted: Bool { lifecycle.record.intent == .running }
 
     /// Whether the node runs a program or a hook of the user's, which may store data anywhere.
     var runsUsersCode: Bool { wanted.runsUsersCode || !wanted.hooks.commands.isEmpty }
@@ -17,16 +17,16 @@ extension Node {
     /// Whether the node is stopped because its program exited with code 0 by itself, and not because a user stopped it.
     var hasFinished: Bool { state == .stopped && (history.hasEndedByItself || isDone) }
 
-    var aliases: NodeAliases {
+    package var aliases: NodeAliases {
         let hasOwnHost = settings.host != NodeSettings.sharedHost
         let hostName = hasOwnHost ? settings.configuredHostName ?? folder.hostName : nil
         return NodeAliases(role: wanted.role, hostName: hostName, published: settings.published)
     }
 
     /// The ``status()`` as the answer to a request.
-    var statusJSON: JSONValue { status().labelled(with: services.labels()).json }
+    package var statusJSON: JSONValue { status().labelled(with: services.labels()).json }
 
-    func status() -> NodeStatus {
+    package func status() -> NodeStatus {
         let now = loop.now
         var status = NodeStatus(
             name: name,
@@ -155,8 +155,16 @@ extension Instant {
 
 extension NodeRecord {
     /// Whether its process is started again when there is none.
-    var isMeantToRun: Bool { intent == .running || intent == .paused }
+    package var isMeantToRun: Bool { intent == .running || intent == .paused }
 
     /// Whether its process has got the stop signal, which a daemon sends before it records this.
     var isStopping: Bool { process != nil && (intent == .stopped || intent == .removed) }
+}
+
+extension Node: AdvisedNode {
+    package var role: String? { wanted.role?.name }
+    package var isJob: Bool { wanted.isJob }
+    package var jobKind: JobKind? { wanted.job }
+    package var comesWithSupervisor: Bool { wanted.traits.comesWithSupervisor }
+    package var keepsData: Bool { isMarked }
 }

@@ -3,6 +3,8 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import EventLoop
+import NodeDisk
+import Planning
 import Posix
 import Supervision
 import WireCalls
@@ -11,7 +13,7 @@ import WireCalls
 ///
 /// The node passes each event to its ``NodeLifecycle``, and carries out what that decides. Its ``Spawner`` starts and
 /// signals the processes, and its ``NodeDriver`` talks to the program.
-final class Node {
+package final class Node {
     enum Event {
         /// A process was spawned or adopted.
         case launched
@@ -25,10 +27,6 @@ final class Node {
         case vacated
         /// The node is removed, and its last process has exited.
         case removed
-    }
-
-    enum StopPurpose {
-        case request, reset, shutdown
     }
 
     /// What all nodes of a cluster share.
@@ -55,10 +53,10 @@ final class Node {
 
     let services: Services
     /// The settings that the node's process was started with. While it has no process, these equal ``wanted``.
-    private(set) var settings: NodeSettings
+    package private(set) var settings: NodeSettings
     /// The settings for the node's next process. They differ from ``settings`` while an update waits for the old
     /// process to exit, and after this daemon has taken over a process that an older cluster.yaml has started.
-    private(set) var wanted: NodeSettings
+    package private(set) var wanted: NodeSettings
     /// The cluster.yaml from which ``wanted`` came.
     private(set) var configuration: LoadedConfiguration
     /// The variables that the next process inherits.
@@ -67,9 +65,9 @@ final class Node {
     private(set) var knownStart: StartRecord?
     let folder: FolderIdentity
     private(set) var options: SupervisionOptions
-    private(set) var lifecycle: NodeLifecycle
-    private(set) lazy var spawner = services.platform.makeSpawner(for: self)
-    private(set) lazy var driver = services.platform.makeDriver(for: self)
+    package private(set) var lifecycle: NodeLifecycle
+    package private(set) lazy var spawner = services.platform.makeSpawner(for: self)
+    package private(set) lazy var driver = services.platform.makeDriver(for: self)
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in deadlineReached() }
     private var random = SystemRandomNumberGenerator()
 
@@ -84,15 +82,15 @@ final class Node {
     /// The position in the log at which the latest process of a user's program began to write; 0 if it was adopted.
     private(set) var logStart: Int64 = 0
     /// Whether the node has had a process under this daemon since the latest reset.
-    private(set) var hasRun = false
+    package private(set) var hasRun = false
     /// Whether the node is a job, and its latest run has succeeded.
-    private(set) var isDone = false
+    package private(set) var isDone = false
     /// The ids of the folders on which the job has succeeded.
     private(set) var succeededOn: Set<String> = []
     /// Nil unless the job may get a process although it has `job: once`.
     private(set) var permit: JobPermit?
     /// How far the node has joined the cluster, according to the hooks.
-    private(set) var membership = Membership.new
+    package private(set) var membership = Membership.new
     /// Whether the hook `removed` was begun ahead of the removal.
     private(set) var isDeparting = false
     /// Whether the folder stays when the node is removed.
@@ -120,11 +118,11 @@ final class Node {
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
     }
 
-    var name: String { wanted.name }
-    var number: Int { wanted.number }
-    var state: NodeState { lifecycle.state }
-    var process: LatestProcess? { spawner.process }
-    var loop: EventLoop { services.loop }
+    package var name: String { wanted.name }
+    package var number: Int { wanted.number }
+    package var state: NodeState { lifecycle.state }
+    package var process: LatestProcess? { spawner.process }
+    package var loop: EventLoop { services.loop }
     /// Whether any process is left, even if the first has exited.
     var hasAnyProcess: Bool { hasProcess || spawner.record != nil }
     /// Whether its processes are being stopped or cleared away.
@@ -135,7 +133,7 @@ final class Node {
     var folderPath: String { services.layout.nodePath(name) }
     var workingPath: String { settings.workingPath(in: services.layout) }
     var logPath: String { services.layout.logPath(of: name) }
-    var stored: StoredNode { StoredNode(settings: wanted, folder: folder) }
+    package var stored: StoredNode { StoredNode(settings: wanted, folder: folder) }
 
     /// Returns where the daemon finds one of the node's ports, in the order in which it should try.
     func addresses(of port: Int) -> [SocketAddress] {
@@ -159,9 +157,9 @@ final class Node {
     // MARK: Requests
 
     /// Passes an event to the lifecycle and carries out the actions it returns.
-    func handle(_ event: (inout NodeLifecycle) -> [LifecycleAction]) { carryOut(event(&lifecycle)) }
+    package func handle(_ event: (inout NodeLifecycle) -> [LifecycleAction]) { carryOut(event(&lifecycle)) }
 
-    func start() { handle { $0.startRequested(at: loop.now) } }
+    package func start() { handle { $0.startRequested(at: loop.now) } }
     func restart() { handle { $0.restartRequested(at: loop.now) } }
     func remove() { handle { $0.removeRequested(at: loop.now) } }
 
@@ -174,7 +172,7 @@ final class Node {
     }
 
     /// Sends a signal of the user's to the main process. The lifecycle learns of it only if the process exits.
-    func send(_ signal: Signal) throws(APIError) {
+    package func send(_ signal: Signal) throws(APIError) {
         guard process?.isReaped == false else {
             throw APIError(.conflict, "cannot signal \(node: name): it is not running")
         }
@@ -538,7 +536,7 @@ final class Node {
     }
 
     /// Whether the node's next start waits for the end of a `kill --for`, and not for the restart policy.
-    var isKeptDown: Bool { endOfDowntime != nil && lifecycle.nextRestart == endOfDowntime }
+    package var isKeptDown: Bool { endOfDowntime != nil && lifecycle.nextRestart == endOfDowntime }
 
     /// Kills the node, and restarts it at `end`. Without an `end`, the restart policy decides.
     func kill(until end: Instant?) {

@@ -14,7 +14,7 @@ import Supervision
 ///
 /// A node gets a new driver with the first process that has other settings. The driver announces readiness with
 /// ``Node/readinessChanged(_:)``, pools and links to the ``MeshTracker``, and messages to the ``MessageLog``.
-protocol NodeDriver: AnyObject {
+package protocol NodeDriver: AnyObject {
     typealias Answer = (Result<Receipt, APIError>) -> Void
 
     // MARK: Processes
@@ -81,7 +81,7 @@ extension NodeDriver {
 }
 
 /// A JSON object that a client has submitted to a node.
-struct Submission {
+package struct Submission {
     let object: JSONObject
     private let text: String
 
@@ -103,7 +103,7 @@ struct Submission {
 }
 
 /// How a node takes transactions.
-enum Intake {
+package enum Intake {
     /// Nobody can connect to it.
     case never
     /// It cannot be reached at the moment.

@@ -2,17 +2,19 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import NodeDisk
+import Planning
 import Supervision
 import WebSocket
 
 /// The nodes of the cluster.
-final class NodeRegistry {
+package final class NodeRegistry {
     enum Event {
         case added, removed
     }
 
     /// Ordered by number.
-    private(set) var all: [Node] = []
+    package private(set) var all: [Node] = []
     /// The names of the nodes, by name and by address.
     private(set) var names: [String: String] = [:]
     private var knownLabels = NodeLabels()
@@ -20,7 +22,7 @@ final class NodeRegistry {
     /// The options of new nodes.
     var options = SupervisionOptions()
     /// Whether this daemon has started or adopted a process.
-    var hasRunNodes = false
+    package var hasRunNodes = false
     /// Whether the hook `setup` has succeeded for these nodes.
     var isSetUp = false
     /// Whether the cluster counts as created, even if no node is left; see ``CreationMark``.
@@ -34,7 +36,7 @@ final class NodeRegistry {
     var report: (Node, Event) -> Void = { _, _ in }
 
     /// Returns the node with this name or number.
-    subscript(name: String) -> Node? { NodeName.number(in: name).flatMap { self[number: $0] } }
+    package subscript(name: String) -> Node? { NodeName.number(in: name).flatMap { self[number: $0] } }
 
     subscript(number number: Int) -> Node? {
         // Numbers begin at 1 and seldom have gaps, so the node is at or shortly before this place.
@@ -42,13 +44,13 @@ final class NodeRegistry {
     }
 
     var wanted: [NodeSettings] { all.map(\.wanted) }
-    var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp, pendingSteps: pendingSteps) }
+    package var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp, pendingSteps: pendingSteps) }
 
-    func members(ofRole name: String) -> [Node] { all.filter { $0.wanted.role?.name == name } }
+    package func members(ofRole name: String) -> [Node] { all.filter { $0.wanted.role?.name == name } }
 
     /// Returns the nodes that this node's placeholders can refer to. Omits other nodes that still wait for the hook
     /// `adding`.
-    func visible(to node: Node) -> [NodeSettings] {
+    package func visible(to node: Node) -> [NodeSettings] {
         all.filter { $0 === node || !admission.holdsBack($0) }.map(\.wanted)
     }
 
@@ -58,7 +60,7 @@ final class NodeRegistry {
     }
 
     /// The labels of the nodes. Removed nodes keep theirs for the last events and answers about them.
-    var labels: NodeLabels {
+    package var labels: NodeLabels {
         updateLabels()
         return knownLabels
     }
@@ -67,7 +69,7 @@ final class NodeRegistry {
     func aliasesChanged() { areLabelsOutdated = true }
 
     /// Call this before new nodes are planned, because they may get the names of removed nodes, but other roles.
-    func forgetLabelsOfRemovedNodes() {
+    package func forgetLabelsOfRemovedNodes() {
         knownLabels = NodeLabels()
         aliasesChanged()
     }

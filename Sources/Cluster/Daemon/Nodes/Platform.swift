@@ -4,12 +4,13 @@ import ClusterFiles
 import ControlAPI
 import DaemonNetwork
 import EventLoop
+import Planning
 import Posix
 import Supervision
 import Transport
 
 /// The operating system on which the nodes run: a ``LinuxPlatform``, or a simulated one in tests.
-protocol Platform: AnyObject {
+package protocol Platform: AnyObject {
     func makeSpawner(for node: Node) -> any Spawner
     func makeDriver(for node: Node) -> any NodeDriver
     /// Closes the files of a removed node, before its folder is deleted.
@@ -54,12 +55,12 @@ protocol Platform: AnyObject {
 /// Starts, signals and watches the processes of one node.
 ///
 /// It reports an exit with ``Node/mainProcessExited(_:_:)``, and that of the last other process with ``Node/checkRemainingProcesses(of:)``.
-protocol Spawner: AnyObject {
+package protocol Spawner: AnyObject {
     /// The running process, or the exited one whose group is being cleared.
     var process: LatestProcess? { get }
     /// The same for the state file.
     var record: NodeRecord.Process? { get }
-    var hangInspector: HangInspector? { get }
+    var hangInspector: (any SilenceInspector)? { get }
 
     func spawn(_ id: SpawnID) throws(SpawnFailure)
     /// Begins to watch what an earlier daemon has left of the node; nil if there is nothing.
@@ -89,7 +90,7 @@ protocol Spawner: AnyObject {
     func runSealed(
         _ command: [String],
         timeout: Duration,
-        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+        done: @escaping (NodeCommand.Result, RefusedAttempt?) -> Void
     ) -> () -> Void
     /// Runs the hook `setup` in the same way, but in the cluster's directory.
     func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void
@@ -99,17 +100,28 @@ protocol Spawner: AnyObject {
     func describe(in status: inout NodeStatus)
 }
 
+/// Examines a program while it does not answer. ``HangInspector`` describes the members.
+package protocol SilenceInspector {
+    var nextSample: Instant? { get }
+    var activity: String? { get }
+    var activityAndLastLine: String? { get }
+    var wasStopped: Bool { get }
+    func sampleIfDue()
+    func hungTimeAtDeadline() -> Duration?
+    func remark(after reason: Sentence?) -> Sentence?
+}
+
 /// The main process of a node, which leads its group.
-struct LatestProcess {
+package struct LatestProcess {
     let spawn: SpawnID
-    let pid: Int32
+    package let pid: Int32
     /// Whether it has exited, so that its id may be reused.
     let isReaped: Bool
 }
 
 /// What a daemon finds of a node that an earlier one has run.
-struct Survivor {
-    enum Kind: Equatable {
+package struct Survivor {
+    package enum Kind: Equatable {
         case recorded
         /// The earlier daemon was killed after starting the process, and before recording it.
         case unrecorded
@@ -120,4 +132,16 @@ struct Survivor {
     let kind: Kind
     let spawn: SpawnID
     let startedAt: Timestamp
+}
+
+/// Something that a seal has kept a job or a hook from doing.
+package struct RefusedAttempt {
+    /// Words such as `tried to reach localhost:5432 (postgres)`.
+    let text: String
+    /// Whether the target is a server on this machine. A script may hide the error of its database client and exit
+    /// with 0, so such a command has failed. Other refusals are often harmless: many tools write a log, or ask the
+    /// Internet for updates.
+    let isAtLocalServer: Bool
+    /// The entry of `allow_outside` that would allow it; nil if the file is unknown.
+    let entry: String?
 }

@@ -1,5 +1,5 @@
 import ClusterConfig
-import ClusterFiles
+import Planning
 import Posix
 
 /// What a node's process was started with. It outlives the process, and most of it is in the state file.
@@ -38,4 +38,13 @@ struct StartRecord {
         inputs = found.completing(inputs ?? [:], since: time.interval(until: .now()))
         self.time = time
     }
+}
+
+extension Timestamp {
+    /// The milliseconds after this time, up to the present.
+    func interval(until now: Timestamp) -> Range<Int64> { milliseconds + 1..<max(milliseconds, now.milliseconds) + 1 }
+}
+
+extension LoadedConfiguration {
+    func settings(for node: Node) -> NodeSettings { settings(after: node.wanted) }
 }

@@ -2,6 +2,8 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import NodeDisk
+import Planning
 import Posix
 import Supervision
 

@@ -8,7 +8,7 @@ import Supervision
 ///
 /// That is safe because a built-in node stores a transaction once, however often it gets it. We cannot know this of other
 /// programs, so they get one attempt.
-final class Delivery {
+package final class Delivery {
     private static let maxAttempts = 5
     /// How long a request may wait for nodes that are being restarted.
     private static let restartTimeout: Duration = .seconds(5)
@@ -29,7 +29,7 @@ final class Delivery {
     private var unable: Set<Int> = []
 
     /// - Parameter recipients: the nodes that the request has named, or why there are none.
-    init(
+    package init(
         _ bodies: [[UInt8]],
         to recipients: Result<[Node]?, APIError>,
         _ parts: SharedParts,
@@ -54,7 +54,7 @@ final class Delivery {
     }
 
     /// - Parameter waitingForRestart: whether to wait if no node is ready, but a built-in one is about to be.
-    func begin(waitingForRestart: Bool) {
+    package func begin(waitingForRestart: Bool) {
         if pending.isEmpty { return finish() }
         do {
             submitPending(to: try recipient())
@@ -156,7 +156,7 @@ final class Delivery {
 
 extension Node {
     /// The error for a request that needs this node to be ready.
-    var notReady: APIError {
+    package var notReady: APIError {
         // The link of a node ends a moment before its state changes.
         let problem = state == .ready ? "has lost its link to the daemon" : state.predicate
         return APIError(.unavailable, "\(node: name) \(problem)")
@@ -164,5 +164,5 @@ extension Node {
 }
 
 extension APIError {
-    static let noReadyNode = APIError(.unavailable, "no node is ready; check them with: supervisor status")
+    package static let noReadyNode = APIError(.unavailable, "no node is ready; check them with: supervisor status")
 }

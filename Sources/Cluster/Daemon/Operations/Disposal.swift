@@ -1,5 +1,6 @@
 import ClusterFiles
 import ControlAPI
+import NodeDisk
 import Posix
 
 /// Deletes the folders of nodes whose last process has exited, and forgets the nodes. Folders with data go into the bin.

@@ -1,14 +1,14 @@
 import Basics
-import ClusterFiles
 import ControlAPI
 import JSON
+import Planning
 import Supervision
 
 /// Carries out the requests about named nodes, and answers when they have taken effect.
-struct NodeRequests {
-    typealias Answer = (Result<JSONValue, APIError>) -> Void
+package struct NodeRequests {
+    package typealias Answer = (Result<JSONValue, APIError>) -> Void
     /// Takes the result for one of several nodes.
-    typealias Answers = (Node, Result<JSONValue, APIError>) -> Void
+    package typealias Answers = (Node, Result<JSONValue, APIError>) -> Void
 
     let changes: ChangeExecutor
     let disposal: Disposal
@@ -23,7 +23,7 @@ struct NodeRequests {
     ///   - downtime: how long a killed node stays dead; nil to let the restart policy decide.
     ///   - timeToReady: how long the answer may wait for the node to get ready.
     /// - Throws: if the request is refused for all nodes. `done` is not called then.
-    func change(
+    package func change(
         _ chosen: [Node],
         _ operation: Route.Operation,
         updating: Bool = false,
@@ -143,7 +143,7 @@ struct NodeRequests {
     }
 
     /// Removes nodes one at a time, each before the roles that it comes after.
-    func remove(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
+    package func remove(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
         if keepingFolders { for node in chosen { node.keepFolder() } }
         let removal = Disposal.Removal(ofSeveralNodes: chosen.count > 1)
         disposal.begin(removal, of: chosen)

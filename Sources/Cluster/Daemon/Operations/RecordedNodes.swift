@@ -1,6 +1,8 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import NodeDisk
+import Planning
 import Posix
 import Supervision
 
@@ -49,5 +51,15 @@ struct RecordedNodes {
             }
         }
         return found
+    }
+}
+
+extension ClusterPlan {
+    /// Disables restarts and health checks.
+    package mutating func prepareForStopping() {
+        changeLifecycles {
+            $0.restart = .never
+            $0.health = nil
+        }
     }
 }

@@ -3,26 +3,16 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import DaemonNetwork
+import NodeDisk
+import Planning
 import Posix
 import Supervision
 
 /// Resets a running cluster: kills the nodes, heals the faults, renews the folders and starts the nodes.
 ///
 /// A reset also switches the copy of a hunt to its ``SupervisionOptions``.
-struct Reset: Operation {
-    struct Request {
-        /// The number of nodes before any have joined or left; nil to keep the present ones.
-        var size: Int?
-        /// How long to wait for the mesh once the nodes are ready.
-        var timeToForm = Duration.zero
-        /// Whether the new processes can be given a slow disk, for which their syncs have to be intercepted.
-        var allowsSlowDisks = true
-        var allowsPowerCuts = false
-        var allowsFileTraps = false
-        var allowsDiskErrors = false
-    }
-
-    enum Step {
+package struct Reset: Operation {
+    package enum Step {
         /// A hunt resets its copy right after it has made it. The hooks `init` and `setup` are to run once, so they
         /// are not interrupted.
         case initialising
@@ -32,7 +22,7 @@ struct Reset: Operation {
     }
 
     /// When the nodes were started, and the cursors of the logs then.
-    typealias Start = (time: Instant, message: Int, event: Int)
+    package typealias Start = (time: Instant, message: Int, event: Int)
 
     /// A node counts as crashing in a loop only after both limits, because some programs exit until their peers listen.
     private static let crashLoop: (restarts: Int, time: Duration) = (5, .seconds(2))
@@ -40,7 +30,7 @@ struct Reset: Operation {
     private static let timeout: Duration = .seconds(10)
     private static let maxQuoteLength = 200
 
-    let request: Request
+    let request: APIQuery
     let parts: SharedParts
     let disposal: Disposal
     let hooks: Hooks
@@ -63,7 +53,7 @@ struct Reset: Operation {
         run(from: isInitialising ? .initialising : stop(), parts.waiters)
     }
 
-    func isOver(_ step: Step) -> Bool {
+    package func isOver(_ step: Step) -> Bool {
         if parts.activity.current != .resetting { return true }
         return switch step {
         case .initialising: !isInitialising
@@ -77,18 +67,18 @@ struct Reset: Operation {
         }
     }
 
-    func timeout(of step: Step) -> Duration? {
+    package func timeout(of step: Step) -> Duration? {
         switch step {
         case .initialising: hookTime * (nodes.count + 1) + Self.timeout
         case .stopping: (nodes.map(\.settings.lifecycle.stop.timeout).max() ?? .zero) + Self.timeout
         case .killingStrays, .healing: Self.timeout
         case .starting: timeToStart
         case .joining: hookTime * (plan.roles.count + 1) + Self.timeout
-        case .forming: request.timeToForm
+        case .forming: request.timeToForm ?? .zero
         }
     }
 
-    func step(after step: Step, hasTimedOut: Bool) -> Step? {
+    package func step(after step: Step, hasTimedOut: Bool) -> Step? {
         do throws(APIError) {
             guard parts.activity.current == .resetting else { throw .goingDown }
             switch step {
@@ -136,7 +126,7 @@ struct Reset: Operation {
             // A node that gets its stop signal must not wait for the disk until it is killed.
             parts.network.disk(of: node.name)?.reset()
             node.stop(for: .reset)
-            // In a copy, TemporaryCopy turns the stop signal into a kill unless the node needs it.
+            // In a copy, CopyCleaner turns the stop signal into a kill unless the node needs it.
             if !parts.isHuntCopy { node.handle { $0.killRequested(at: node.loop.now) } }
         }
         return .stopping
@@ -156,7 +146,7 @@ struct Reset: Operation {
             }
         }
         try store.requireOwnFolders(of: nodes.map(\.stored))
-        parts.followFiles(request.allowsPowerCuts)
+        parts.followFiles(request.allowsPowerCuts ?? plan.allowsPowerCuts)
         parts.network.prepareDisks(forTraps: request.allowsFileTraps, forErrors: request.allowsDiskErrors)
         try onDisk(parts.copy?.restore())
         let all = parts.nodes.wanted

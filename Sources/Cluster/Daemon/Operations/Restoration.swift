@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Planning
 import Posix
 import Supervision
 
@@ -66,7 +67,7 @@ struct Restoration {
 
 extension ClusterPlan {
     /// Returns a recorded node's settings. It keeps its port until `up` moves all nodes together.
-    func node(_ recorded: NodeRecord) -> NodeSettings {
+    package func node(_ recorded: NodeRecord) -> NodeSettings {
         node(recorded.number, as: recorded.role, isPrivate: recorded.isPrivateByRequest, port: recorded.port)
     }
 }
@@ -74,7 +75,7 @@ extension ClusterPlan {
 extension ClusterRecord {
     /// Marks the nodes whose processes have exited as stopped, if any node has another port now. `up` starts them, and
     /// knows which ports are about to be given up.
-    mutating func holdBackNodes(movedBy plan: ClusterPlan, in layout: Layout) {
+    package mutating func holdBackNodes(movedBy plan: ClusterPlan, in layout: Layout) {
         guard
             nodes.contains(where: {
                 plan.node($0.number, as: $0.role).port != $0.port && plan.role(named: $0.role?.name) != nil

@@ -3,8 +3,8 @@ import ControlAPI
 
 /// Takes the cluster down: stops every node before those that it comes after, ends what they have left, and deletes
 /// the folders unless they are kept.
-final class Shutdown: Operation {
-    enum Step {
+package final class Shutdown: Operation {
+    package enum Step {
         case stoppingNodes, killingStrays
     }
 
@@ -26,7 +26,7 @@ final class Shutdown: Operation {
     private var nodes: [Node] { disposal.nodes.all }
     private var platform: any Platform { disposal.platform }
     /// The nodes that ``LowDescriptorStop`` has stopped before this daemon took over the cluster.
-    var stoppedBefore: [String] = []
+    package var stoppedBefore: [String] = []
     /// The nodes that were running when the first request came; nil before that.
     private var stopping: [Node]?
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
@@ -52,10 +52,10 @@ final class Shutdown: Operation {
         self.report = report
     }
 
-    var hasBegun: Bool { stopping != nil }
+    package var hasBegun: Bool { stopping != nil }
 
     /// - Parameter done: called when everything is stopped and deleted; the daemon exits after that turn.
-    func request(keepingData: Bool, withVolumes: Bool = false, done: @escaping (DownResult) -> Void) {
+    package func request(keepingData: Bool, withVolumes: Bool = false, done: @escaping (DownResult) -> Void) {
         let answer = { [unowned self] (result: DownResult) in
             var result = result
             if keepsData, !keepingData { result.failed = nodes.map { "\($0.folderPath): \(Disposal.keptByOther)" } }
@@ -77,16 +77,16 @@ final class Shutdown: Operation {
         waiters.once({ true }) { [self] in run(from: .stoppingNodes, waiters) }
     }
 
-    func isOver(_ step: Step) -> Bool {
+    package func isOver(_ step: Step) -> Bool {
         switch step {
         case .stoppingNodes: nodes.allSatisfy(\.lifecycle.isAtRest) && !platform.isRotatingLogs
         case .killingStrays: platform.killStrays()
         }
     }
 
-    func timeout(of step: Step) -> Duration? { step == .killingStrays ? Self.strayTimeout : nil }
+    package func timeout(of step: Step) -> Duration? { step == .killingStrays ? Self.strayTimeout : nil }
 
-    func step(after step: Step, hasTimedOut: Bool) -> Step? {
+    package func step(after step: Step, hasTimedOut: Bool) -> Step? {
         if step == .stoppingNodes { return .killingStrays }
         if hasTimedOut {
             disposal.events.record(.warning, message: "processes started by nodes have not exited after SIGKILL")

@@ -7,18 +7,6 @@ import WireCalls
 /// The seal around one run of a job or a hook in the user's own cluster. A seed may point at a database that is not a
 /// node of the cluster, such as that of another checkout.
 struct CommandSeal {
-    /// Something that the seal has kept the command from doing.
-    struct Attempt {
-        /// Words such as `tried to reach localhost:5432 (postgres)`.
-        let text: String
-        /// Whether the target is a server on this machine. A script may hide the error of its database client and exit
-        /// with 0, so such a command has failed. Other refusals are often harmless: many tools write a log, or ask the
-        /// Internet for updates.
-        let isAtLocalServer: Bool
-        /// The entry of `allow_outside` that would allow it; nil if the file is unknown.
-        let entry: String?
-    }
-
     /// Why this machine cannot enforce all of the seal; nil if it can.
     let obstacle: String?
     /// The seal for the command's sockets; nil if its calls cannot be intercepted.
@@ -51,7 +39,7 @@ struct CommandSeal {
     /// Deletes the seal's folder, and returns the most important refusal.
     ///
     /// - Parameter output: the command's last lines. Only they tell of a write that the kernel has refused.
-    func finish(after output: [String], in node: Node) -> Attempt? {
+    func finish(after output: [String], in node: Node) -> RefusedAttempt? {
         let printed = RefusedWrite(in: output, of: node.name, workingIn: node.workingPath, behind: seal)
         let refusals = seal.refusals()
         DaemonLog.noting { try Tree.deleteAny(seal.folder) }
@@ -60,10 +48,10 @@ struct CommandSeal {
         }
         guard let printed, printed.isCertain else { return refusals.first.map { attempt($0) } }
         return printed.refusal.map { attempt($0) }
-            ?? Attempt(text: "tried to write a file", isAtLocalServer: false, entry: nil)
+            ?? RefusedAttempt(text: "tried to write a file", isAtLocalServer: false, entry: nil)
     }
 
-    private func attempt(_ refusal: SealRefusal, isAtLocalServer: Bool = false) -> Attempt {
-        Attempt(text: refusal.attempt, isAtLocalServer: isAtLocalServer, entry: seal.entry(for: refusal.place))
+    private func attempt(_ refusal: SealRefusal, isAtLocalServer: Bool = false) -> RefusedAttempt {
+        RefusedAttempt(text: refusal.attempt, isAtLocalServer: isAtLocalServer, entry: seal.entry(for: refusal.place))
     }
 }

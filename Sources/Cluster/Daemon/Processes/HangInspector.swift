@@ -7,7 +7,7 @@ import Supervision
 /// Examines a program while it is silent, and reports it if the ``HangDetector`` finds no reason to kill it.
 ///
 /// A program that answers its health check is never examined. The built-in node is examined only while it starts.
-final class HangInspector {
+final class HangInspector: SilenceInspector {
     private struct Examination {
         /// The beginning of the silence, which tells it from the next one.
         let since: Instant

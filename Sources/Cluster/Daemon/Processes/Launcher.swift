@@ -5,13 +5,14 @@ import ControlAPI
 import DaemonNetwork
 import EventLoop
 import Glibc
+import NodeDisk
 import Posix
 import Supervision
 
 /// Fills in a node's placeholders, and spawns its program and its hooks.
 final class Launcher {
     let network: Network
-    let copy: TemporaryCopy?
+    let copy: CopyCleaner?
     let templates: Templates
     private let layout: Layout
     private let nodes: NodeRegistry
@@ -89,7 +90,7 @@ final class Launcher {
         _ command: [String],
         in node: Node,
         timeout: Duration,
-        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+        done: @escaping (NodeCommand.Result, RefusedAttempt?) -> Void
     ) -> NodeCommand {
         do {
             let seal = try CommandSeal(named: "hook", in: node, among: nodes.all, canIntercept: network.intercepts)

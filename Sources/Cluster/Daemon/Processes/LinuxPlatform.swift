@@ -3,6 +3,8 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import DaemonNetwork
+import NodeDisk
+import Planning
 import Posix
 import Transport
 
@@ -15,9 +17,9 @@ import Transport
 //     ProcessCensus  finds processes by their markers, and adds up their memory
 //     HangInspector  examines a program that is silent
 
-final class LinuxPlatform: Platform {
-    let drivers: Drivers
-    let logRotator: LogRotator
+package final class LinuxPlatform: Platform {
+    package let drivers: Drivers
+    package let logRotator: LogRotator
     let launcher: Launcher
     private let census: ProcessCensus
     private let strays: Orphans
@@ -27,7 +29,8 @@ final class LinuxPlatform: Platform {
     private let scan: ProgramScan?
 
     /// - Parameter program: the path of this executable.
-    init(_ parts: SharedParts, _ templates: Templates, _ transport: Transport, program: String) throws(SystemCallError)
+    package init(_ parts: SharedParts, _ templates: Templates, _ transport: Transport, program: String)
+        throws(SystemCallError)
     {
         layout = parts.layout
         applied = parts.applied
@@ -50,22 +53,22 @@ final class LinuxPlatform: Platform {
         )
     }
 
-    func makeSpawner(for node: Node) -> any Spawner {
+    package func makeSpawner(for node: Node) -> any Spawner {
         LinuxSpawner(node, launcher, census, ProgramLog(node, logRotator))
     }
-    func makeDriver(for node: Node) -> any NodeDriver { drivers.make(for: node) }
+    package func makeDriver(for node: Node) -> any NodeDriver { drivers.make(for: node) }
 
-    func release(_ node: Node) {
+    package func release(_ node: Node) {
         launcher.network.pageCache?.forget(node.name)
         node.spawner.closeOutput(by: MonotonicClock.now() + NodeOutput.exitTimeout)
         logRotator.forget(node.logPath, isToBeDeleted: !node.keepsFolder)
     }
 
-    func forget(_ node: Node) { drivers.forget(node.name) }
+    package func forget(_ node: Node) { drivers.forget(node.name) }
 
-    func forgetLog(of node: Node) { logRotator.forget(node.logPath, isToBeDeleted: true) }
+    package func forgetLog(of node: Node) { logRotator.forget(node.logPath, isToBeDeleted: true) }
 
-    func check(_ needs: MachineNeeds, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError) {
+    package func check(_ needs: MachineNeeds, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError) {
         try Preflight(plan: configuration.plan, layout: layout, loopback: launcher.network.book.loopback)
             .check(needs, launcher.templates, environment: configuration.environment, isInUse: isInUse)
         let network = launcher.network
@@ -77,28 +80,30 @@ final class LinuxPlatform: Platform {
         )
     }
 
-    func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError) {
+    package func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError) {
         var sample = node
         sample.program = program
         let filled = try withAPIError(.configuration, Sentence(program.key)) { try sample.filled(among: [sample]) }
         try WorkerProgram.require([filled], in: launcher.templates, environment: applied.current.environment)
     }
 
-    func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
+    package func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
         scan?.inputs(of: node, environment: environment) ?? ProgramInputs()
     }
 
-    func observeFiles(of nodes: [Node]) {
+    package func observeFiles(of nodes: [Node]) {
         for node in nodes where !node.settings.traits.comesWithSupervisor {
             guard let scan, let start = node.knownStart?.time else { continue }
             let pids = node.lifecycle.process == nil ? [] : census.processes(of: node)
-            node.recordMappedFiles(scan.mappedFiles(of: node, pids: pids, since: start))
+            var mapped = node.ledger.mapped
+            scan.observe(&mapped, of: node.settings, pids: pids, since: start)
+            node.recordMappedFiles(mapped)
         }
     }
 
-    func follow(_ plan: ClusterPlan) { logRotator.policy = plan.logs }
+    package func follow(_ plan: ClusterPlan) { logRotator.policy = plan.logs }
 
-    func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError) {
+    package func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError) {
         for name in withoutFolder {
             for leader in ProcessMarker.leaders(among: try census.survivors(marked: layout.marker(of: name))) {
                 try leader.killGroup()
@@ -110,19 +115,19 @@ final class LinuxPlatform: Platform {
         }
     }
 
-    func killStrays() -> Bool { strays.isEmpty() }
-    func stopWatchingLogs(areToBeDeleted: Bool) { logRotator.forgetAll(areToBeDeleted: areToBeDeleted) }
-    var isRotatingLogs: Bool { logRotator.isFinishing }
+    package func killStrays() -> Bool { strays.isEmpty() }
+    package func stopWatchingLogs(areToBeDeleted: Bool) { logRotator.forgetAll(areToBeDeleted: areToBeDeleted) }
+    package var isRotatingLogs: Bool { logRotator.isFinishing }
 
-    func close(after nodes: [Node]) {
+    package func close(after nodes: [Node]) {
         let deadline = MonotonicClock.now() + NodeOutput.exitTimeout
         for node in nodes { node.spawner.closeOutput(by: deadline) }
         if let copy = launcher.copy { DaemonLog.noting(copy.removeSharedMemory) }
     }
 
-    func notice(_ event: NetworkEvent) { drivers.notice(event) }
-    func accept(link connection: Connection, from pid: Int32) { drivers.accept(link: connection, from: pid) }
-    func describe(in status: inout ClusterStatus) { drivers.describe(in: &status) }
-    func findDetachedProcesses() { DaemonLog.noting(census.update) }
-    func measureMemory(of nodes: [Node]) { census.measureMemory(of: nodes) }
+    package func notice(_ event: NetworkEvent) { drivers.notice(event) }
+    package func accept(link connection: Connection, from pid: Int32) { drivers.accept(link: connection, from: pid) }
+    package func describe(in status: inout ClusterStatus) { drivers.describe(in: &status) }
+    package func findDetachedProcesses() { DaemonLog.noting(census.update) }
+    package func measureMemory(of nodes: [Node]) { census.measureMemory(of: nodes) }
 }

@@ -11,7 +11,7 @@ final class LinuxSpawner: Spawner {
     let launcher: Launcher
     let census: ProcessCensus
     let log: ProgramLog
-    private(set) lazy var hangInspector: HangInspector? = HangInspector(node, census, log)
+    private(set) lazy var hangInspector: (any SilenceInspector)? = HangInspector(node, census, log)
     /// The running process, or the exited one whose group is being cleared.
     var main: MainProcess?
     /// The node's other processes, from the stop signal or the kill until all have exited.
@@ -83,7 +83,7 @@ final class LinuxSpawner: Spawner {
     func runSealed(
         _ command: [String],
         timeout: Duration,
-        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+        done: @escaping (NodeCommand.Result, RefusedAttempt?) -> Void
     ) -> () -> Void {
         launcher.runSealed(command, in: node, timeout: timeout, done: done).cancel
     }

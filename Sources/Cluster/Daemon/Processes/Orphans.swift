@@ -112,11 +112,11 @@ extension Signal {
     ///
     /// SIGCONT comes first, because it cancels a pending SIGSTOP. LeakSanitizer stops each thread of an exiting program
     /// with SIGSTOP, and hangs if a later SIGCONT cancels that signal.
-    var afterResuming: [Signal] { [.resume, self] }
+    package var afterResuming: [Signal] { [.resume, self] }
 }
 
 extension ProcessStat {
-    func identity() throws(SystemCallError) -> ProcessIdentity {
+    package func identity() throws(SystemCallError) -> ProcessIdentity {
         ProcessIdentity(pid: pid, startTicks: startTicks, bootID: try ProcessIdentity.currentBootID())
     }
 
@@ -131,7 +131,7 @@ extension ProcessStat {
 
 extension NodeRecord.Process {
     /// The process must be of this boot.
-    func identity() throws(SystemCallError) -> ProcessIdentity {
+    package func identity() throws(SystemCallError) -> ProcessIdentity {
         ProcessIdentity(pid: pid, startTicks: startTicks, bootID: try ProcessIdentity.currentBootID())
     }
 }

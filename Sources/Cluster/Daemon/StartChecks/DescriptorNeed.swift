@@ -3,7 +3,7 @@ import ControlAPI
 import Posix
 
 /// The number of open files that the cluster's processes need. All of them have the same limit.
-struct DescriptorNeed {
+package struct DescriptorNeed {
     /// Open files besides those of the nodes: the event loop, the socket, the lock, clients and temporary files.
     private static let reserve = 32
 
@@ -14,7 +14,7 @@ struct DescriptorNeed {
     /// The daemon's descriptors for the output of a node: a pipe and the pidfd of its copier, unless it is built in.
     private let forOutput: Int
 
-    init(_ nodes: Int, of plan: ClusterPlan) {
+    package init(_ nodes: Int, of plan: ClusterPlan) {
         self.nodes = nodes
         (isObserved, carrier) = (plan.observesConnections, plan.carrier)
         forOutput = plan.runsOwnPrograms ? 2 : 0
@@ -33,7 +33,7 @@ struct DescriptorNeed {
     }
 
     /// Whether the cluster is small enough for the hard limit (`ulimit -Hn`).
-    func fits(_ limit: Int = CurrentProcess.maxDescriptors) -> Bool { count <= limit }
+    package func fits(_ limit: Int = CurrentProcess.maxDescriptors) -> Bool { count <= limit }
 
     /// Throws if the cluster is too large for the hard limit.
     ///

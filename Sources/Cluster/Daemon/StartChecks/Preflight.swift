@@ -2,22 +2,22 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import NodeDisk
+import Planning
 import Posix
 import WireCalls
 
 // The daemon checks a start before it changes anything, and the command only prints the result.
 //
-//     ClusterSetup         loads cluster.yaml and the template
-//     HostClaim            reserves the addresses of separate hosts
 //     DescriptorNeed       compares the open files that the cluster needs with the limit
 //     WorkerProgram        finds the programs of nodes, hooks and readiness checks
 //     PortCheck            tries each port, and names the process that holds it
 
 /// Checks what can prevent nodes from starting on this machine.
-struct Preflight {
+package struct Preflight {
     let plan: ClusterPlan
     let layout: Layout
-    var loopback = Loopback()
+    let loopback: Loopback
 
     /// Checks the nodes that a request covers.
     func check(_ needs: MachineNeeds, _ templates: Templates, environment: [String: String], isInUse: Bool)
@@ -54,7 +54,12 @@ struct Preflight {
     }
 
     /// Checks that a new daemon can hold the recorded nodes, and that those which it will start again have their ports.
-    func checkRestart(of record: ClusterRecord?) throws(APIError) {
+    package static func checkRestart(
+        of record: ClusterRecord?,
+        by plan: ClusterPlan,
+        in layout: Layout,
+        _ loopback: Loopback = Loopback()
+    ) throws(APIError) {
         guard let record else { return }
         try DescriptorNeed(record.nodes.count, of: plan).check()
         let isAlive = { record.isAlive($0, in: layout) }

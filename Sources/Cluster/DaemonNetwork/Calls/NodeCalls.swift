@@ -3,6 +3,7 @@ import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 import WireCalls
 import WireModel
 

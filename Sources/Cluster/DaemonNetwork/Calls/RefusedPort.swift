@@ -1,7 +1,7 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import Posix
+import Supervision
 import WireCalls
 
 /// An address that a program has asked for and not got. The program has the kernel's error; this says why.

@@ -1,6 +1,6 @@
-import ClusterConfig
 import ControlAPI
 import Posix
+import Supervision
 
 /// Keeps the latest dials that have failed, for the page of a finding.
 ///

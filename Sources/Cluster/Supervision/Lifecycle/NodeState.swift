@@ -100,3 +100,13 @@ package struct LifecycleRecord: Hashable, Sendable {
         self.lastExit = lastExit
     }
 }
+
+/// How far a node has joined the cluster, according to the hooks of cluster.yaml.
+package enum Membership: String, Sendable {
+    case new
+    /// The hook `adding` has run, so the node may start.
+    case prepared
+    /// The hook `ready` of its role has run, but the cluster's first nodes are not all ready yet.
+    case founder
+    case member
+}

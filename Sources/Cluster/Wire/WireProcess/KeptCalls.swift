@@ -1,6 +1,6 @@
-import ClusterConfig
 import EventLoop
 import Posix
+import Supervision
 import WireCalls
 import WireModel
 

@@ -1,5 +1,5 @@
-import ClusterConfig
 import Posix
+import Supervision
 
 /// Finds the programs' own sockets by their inodes, and remembers where they are.
 final class ProgramSockets {

@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import EventLoop
 import Posix

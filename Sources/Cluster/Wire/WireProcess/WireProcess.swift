@@ -3,6 +3,7 @@ import ClusterConfig
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 import WireCalls
 import WireModel
 

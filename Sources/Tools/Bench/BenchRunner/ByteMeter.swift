@@ -1,9 +1,9 @@
 import Basics
-import ClusterConfig
 import CommandKit
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 
 /// Counts the bytes that nodes send while the bench only waits for values that never come.
 ///

@@ -3,6 +3,7 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import LiveValues
+import Supervision
 
 /// Replaces random nodes of a copy at a steady rate, with the requests of `remove` and `add`.
 ///

@@ -9,6 +9,7 @@ import HuntStories
 import JSON
 import LiveValues
 import Posix
+import Supervision
 import Workload
 
 /// Writes values at a rate, and reads the nodes to see each arrive.

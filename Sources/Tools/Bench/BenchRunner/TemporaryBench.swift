@@ -6,6 +6,7 @@ import ControlAPI
 import Copies
 import LiveValues
 import Posix
+import Supervision
 import Workload
 
 /// Measures a temporary cluster like that of `run`, whose daemon cleans up if this process is killed.

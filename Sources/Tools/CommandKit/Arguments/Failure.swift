@@ -1,7 +1,7 @@
-import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
+import Supervision
 
 /// The exit codes of the command.
 package enum ExitCode: Int32, CaseIterable, Sendable {

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Supervision
 
 /// Lets a role or a label stand for its nodes. The state file has both, so this needs no daemon.
 extension Invocation {
@@ -80,7 +81,7 @@ extension Invocation {
             let advice =
                 mayBeRenamed
                 ? Advice.update(outOfDate: []).instruction("Apply cluster.yaml")
-                : Advice.add(role).instruction("Add one")
+                : Advice.add(role: role.name, isJob: role.isJob).instruction("Add one")
             throw Failure(.failed, "the role \(word) has no nodes", advice: advice)
         }
         return roles

@@ -1,4 +1,5 @@
 import ClusterConfig
+import Supervision
 
 /// The nodes that a command line names.
 package enum NodeSelection: Equatable, Sendable {

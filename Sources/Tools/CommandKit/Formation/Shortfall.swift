@@ -1,5 +1,4 @@
 import Basics
-import ClusterFiles
 import ControlAPI
 import Supervision
 

@@ -1,6 +1,5 @@
-import ClusterFiles
-import ClusterConfig
 import ControlAPI
+import Supervision
 
 /// The faults of links, with like ones on one line: `1 – 2,3: down`, `1 – all: no fault`.
 package struct LinkReport {

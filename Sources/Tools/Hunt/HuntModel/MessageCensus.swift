@@ -1,6 +1,6 @@
 import Basics
-import ClusterConfig
 import ControlAPI
+import Supervision
 
 /// Counts the types of message that the nodes have sent, so that faults can wait for the rare ones.
 package struct MessageCensus: Sendable {

@@ -1,8 +1,8 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import HuntStories
 import Posix
+import Supervision
 
 /// The request that sets the trap of a fault, and the daemon's answers about it.
 extension APICall {

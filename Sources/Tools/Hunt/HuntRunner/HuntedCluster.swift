@@ -9,6 +9,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import Supervision
 import Transport
 import Workload
 

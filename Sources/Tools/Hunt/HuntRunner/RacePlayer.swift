@@ -1,11 +1,11 @@
 import Basics
-import ClusterConfig
 import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
 import HuntStories
 import Posix
+import Supervision
 
 /// Sets and releases the traps that a ``RaceDirector`` asks for.
 final class RacePlayer {

@@ -1,6 +1,6 @@
 import ClusterConfig
-import ClusterFiles
 import Posix
+import Supervision
 import YAML
 
 /// What an item of a service's `volumes` mounts into its container.

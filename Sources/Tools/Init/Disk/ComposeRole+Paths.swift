@@ -1,6 +1,5 @@
 import Basics
 import ClusterConfig
-import ClusterFiles
 import Glibc
 import Posix
 import YAML

@@ -95,7 +95,7 @@ struct ContainerDisk {
         if let root, path.isWithin(root) { return DraftInput.relativePath(below: root, of: path) }
         let name = String(path.dropFirst().prefix { $0 != "/" })
         // `/data` and `/app/data` are different folders in the container, and have to stay apart.
-        return (hasInRoot(name) ? "mnt" : "") + path.dropFirst(hasInRoot(name) ? 0 : 1)
+        return hasInRoot(name) ? "mnt/\(path.dropFirst())" : String(path.dropFirst())
     }
 
     /// Returns the entries of the role's `template`.

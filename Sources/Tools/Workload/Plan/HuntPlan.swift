@@ -1,8 +1,8 @@
 import ClusterConfig
-import ClusterFiles
 import ControlAPI
 import HuntModel
 import HuntStories
+import Supervision
 
 /// The contents of hunt.yaml: how clients use a node, and what the nodes promise them.
 package struct HuntPlan {

@@ -1,8 +1,8 @@
 import Basics
-import ClusterConfig
 import EventLoop
 import HuntModel
 import Posix
+import Supervision
 
 /// Runs the processes of the user's client for one cluster, and gives each of them one request at a time.
 ///

@@ -1,4 +1,5 @@
 import ClusterConfig
+import Supervision
 import Testing
 
 @Suite("Nodes of a plan")

@@ -1,3 +1,4 @@
+import ClusterConfig
 import Posix
 import TestSupport
 import Testing

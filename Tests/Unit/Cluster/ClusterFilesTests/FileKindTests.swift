@@ -1,3 +1,4 @@
+import ClusterConfig
 import Testing
 
 @testable import ClusterFiles

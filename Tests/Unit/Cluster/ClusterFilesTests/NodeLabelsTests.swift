@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Supervision
 import Testing
 
 @Suite struct NodeLabelsTests {

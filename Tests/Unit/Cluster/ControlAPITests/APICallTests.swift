@@ -19,7 +19,7 @@ import Testing
             $0.delay = .milliseconds(250)
         }
         #expect(call.target == "/v1/traps/t?type=A%26B%20%C3%BC&nth=2&half=true&delay=0.25")
-        #expect(APICall(.kill, on: "1") { $0.signal = "HUP" }.target == "/v1/nodes/1/kill?signal=HUP")
+        #expect(APICall(.kill, on: "1") { $0.signal = .hangUp }.target == "/v1/nodes/1/kill?signal=HUP")
         #expect(APICall(.reset).target == "/v1/reset")
     }
 

@@ -1,8 +1,10 @@
+import ClusterConfig
 import Posix
 import Testing
 
 @testable import ClusterFiles
 @testable import Daemon
+@testable import NodeDisk
 
 @Suite struct BinTests {
     private static let day: Int64 = 86_400_000

@@ -5,6 +5,7 @@ import Testing
 
 @testable import ClusterFiles
 @testable import Daemon
+@testable import DaemonAPI
 
 @Suite struct ClusterSetupTests {
     private func withLayout(_ configuration: String, _ body: (Layout) throws -> Void) throws {

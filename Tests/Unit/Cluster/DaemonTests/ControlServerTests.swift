@@ -7,6 +7,7 @@ import Testing
 import Transport
 
 @testable import Daemon
+@testable import DaemonAPI
 
 @Suite struct ControlServerTests {
     private let machine = SimulatedMachine()

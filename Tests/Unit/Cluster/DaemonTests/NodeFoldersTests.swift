@@ -5,6 +5,8 @@ import Testing
 
 @testable import ClusterFiles
 @testable import Daemon
+@testable import NodeDisk
+@testable import Planning
 
 @Suite struct NodeFoldersTests {
     private static let files = [

@@ -5,6 +5,7 @@ import HTTP1
 import Testing
 
 @testable import Daemon
+@testable import DaemonAPI
 
 @Suite struct PageRulesTests {
     private var rules = PageRules(key: "k3y")

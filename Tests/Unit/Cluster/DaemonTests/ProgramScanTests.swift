@@ -5,6 +5,7 @@ import Posix
 import Testing
 
 @testable import Daemon
+@testable import NodeDisk
 
 @Suite struct ProgramScanTests {
     /// Returns the names of the inputs of node-1, in a project with these files and no programs in the PATH.

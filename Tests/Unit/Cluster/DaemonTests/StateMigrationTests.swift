@@ -5,6 +5,8 @@ import Posix
 import Testing
 
 @testable import Daemon
+@testable import DaemonAPI
+@testable import NodeDisk
 
 @Suite struct StateMigrationTests {
     /// Makes a folder, and a state file of schema 1 whose node-1 has its place, or one that differs by so much.

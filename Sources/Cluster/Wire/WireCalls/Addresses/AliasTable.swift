@@ -1,6 +1,6 @@
-import ClusterConfig
 import ClusterFiles
 import Posix
+import Supervision
 
 /// Finds the nodes behind a host name or a published port.
 package struct AliasTable {

@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import Posix
+import Supervision
 
 /// How the programs of a cluster see the loopback.
 ///

@@ -1,7 +1,7 @@
 import Basics
-import ClusterConfig
 import ClusterFiles
 import Posix
+import Supervision
 
 /// Finds out whose a socket of this machine is.
 struct SocketOwners {

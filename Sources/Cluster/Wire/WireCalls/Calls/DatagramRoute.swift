@@ -1,7 +1,7 @@
-import ClusterConfig
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 /// The way of a datagram from one node to another.
 package struct DatagramRoute: Equatable, Sendable {

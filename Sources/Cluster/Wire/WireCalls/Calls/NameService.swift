@@ -1,8 +1,8 @@
 import Basics
 import ClusterConfig
-import ClusterFiles
 import ControlAPI
 import Posix
+import Supervision
 import WireModel
 
 /// Answers a resolver's questions for the names and addresses of nodes. All other questions go to the real name server.

@@ -1,6 +1,6 @@
 import Basics
-import ClusterConfig
 import Posix
+import Supervision
 
 /// A call of `connect` from one node to another.
 package struct Dial {

@@ -1,6 +1,6 @@
-import ClusterConfig
 import ClusterFiles
 import Posix
+import Supervision
 
 // This target answers the socket calls of programs. The daemon, the wire process, the hunt and `exec` all use it, so a
 // program sees the same network whoever answers.

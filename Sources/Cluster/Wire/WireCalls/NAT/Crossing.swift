@@ -1,7 +1,7 @@
-import ClusterConfig
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 /// The published addresses of a packet that crosses a NAT or a firewall, at its sender, its receiver or both.
 package struct Crossing: Equatable, Sendable {

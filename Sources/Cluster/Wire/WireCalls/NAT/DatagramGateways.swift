@@ -1,8 +1,8 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 
 /// Leads datagrams through NATs and firewalls.
 ///

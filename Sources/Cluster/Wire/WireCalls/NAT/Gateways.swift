@@ -1,7 +1,7 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import Posix
+import Supervision
 
 /// The tables of all guarded nodes, for one protocol.
 package final class Gateways {

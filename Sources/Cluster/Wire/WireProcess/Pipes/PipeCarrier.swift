@@ -6,6 +6,7 @@ import JSON
 import MaelstromLines
 import MaelstromModel
 import Posix
+import Supervision
 import WireModel
 
 // Nodes that speak Maelstrom's protocol have no sockets. The wire process holds their standard input and output instead.

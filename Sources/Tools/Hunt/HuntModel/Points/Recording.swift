@@ -1,7 +1,7 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import HuntStories
+import Supervision
 
 /// What the nodes did while the hunt watched an operation.
 package struct Recording: Equatable, Sendable {

@@ -1,6 +1,6 @@
-import ClusterConfig
 import HuntModel
 import HuntStories
+import Supervision
 
 /// Decides when the clients of a burst write, and where.
 ///

@@ -1,7 +1,7 @@
 import Basics
-import ClusterConfig
 import HuntModel
 import HuntStories
+import Supervision
 
 /// What the clients of a story have learnt from their answers. It decides which nodes they ask, and when they retry.
 package struct ClientView: Sendable {

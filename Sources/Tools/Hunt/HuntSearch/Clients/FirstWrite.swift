@@ -1,8 +1,8 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import HuntModel
 import HuntStories
+import Supervision
 
 /// Decides whether a new cluster works: a node has to acknowledge a write, and the promise has to hold for that write.
 ///

@@ -1,5 +1,5 @@
-import ClusterConfig
 import HuntModel
+import Supervision
 
 /// Decides from rounds of writes whether one node leads, and when the survey has written enough to know.
 ///

@@ -1,7 +1,7 @@
 import Basics
-import ClusterConfig
 import HuntModel
 import HuntStories
+import Supervision
 
 /// Shrinks hundreds of random transactions to the few that a breach needs.
 extension Story {

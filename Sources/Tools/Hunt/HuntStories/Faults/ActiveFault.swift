@@ -1,6 +1,6 @@
 import Basics
-import ClusterConfig
 import ControlAPI
+import Supervision
 
 /// A fault that has begun, with nodes in place of titles.
 package struct ActiveFault: Equatable, Sendable {

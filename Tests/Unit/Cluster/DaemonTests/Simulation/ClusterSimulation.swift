@@ -7,6 +7,7 @@ import Supervision
 
 @testable import Daemon
 @testable import EventLoop
+@testable import Planning
 
 /// Drives the real parts of the daemon through random requests, edits, crashes, failing hooks and takeovers.
 ///
@@ -277,7 +278,7 @@ final class ClusterSimulation {
         let answer = ask("reset")
         stopped = [:]
         do {
-            try cluster?.reset(Reset.Request()) { answer($0.isSuccess) }
+            try cluster?.reset(APIQuery(.reset)) { answer($0.isSuccess) }
         } catch {
             answer(false)
         }

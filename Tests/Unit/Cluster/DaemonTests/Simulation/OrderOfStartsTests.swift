@@ -5,6 +5,7 @@ import Testing
 
 @testable import Daemon
 @testable import EventLoop
+@testable import Planning
 
 /// Single stories on the simulated machine, in which every program and hook answers at once.
 @Suite final class OrderOfStartsTests {

@@ -8,6 +8,8 @@ import Supervision
 
 @testable import ClusterFiles
 @testable import Daemon
+@testable import NodeDisk
+@testable import Planning
 
 /// The processes and the disk of a simulation. They outlive a daemon, and notice what it must never do to them.
 final class SimulatedMachine {
@@ -141,7 +143,9 @@ extension SimulatedMachine: NodeStore {
         -> FileChanges
     {
         let isCurrent = folders[node.settings.number]?.file == versions.file
-        return FileChanges(edited: isCurrent ? [] : [NodeFile(path: "file", contents: [])])
+        var changes = FileChanges()
+        if !isCurrent { changes.edited = [NodeFile(path: "file", contents: [])] }
+        return changes
     }
 
     func install(_ changes: FileChanges, in node: StoredNode) {
@@ -157,7 +161,7 @@ extension SimulatedMachine: NodeStore {
         for number in foreign { survey.entries[number] = .foreign(isUsers: true) }
         for (number, folder) in folders where !known.contains(number) {
             require(folder.isKept, "the folder of node-\(number) belongs to nobody")
-            survey.entries[number] = .kept(folder.identity)
+            survey.entries[number] = .kept
             survey.keptRoles[number] = folder.role
         }
         return survey

@@ -9,6 +9,7 @@ import Supervision
 import Transport
 
 @testable import Daemon
+@testable import Planning
 
 /// One daemon's view of a ``SimulatedMachine``.
 final class SimulatedPlatform: Platform {
@@ -27,7 +28,9 @@ final class SimulatedPlatform: Platform {
     }
 
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
-        ProgramInputs(all: [.file("program"): .init(state: .content(Fingerprint(text: "\(machine.versions.program)")))])
+        var inputs = ProgramInputs()
+        inputs.all[.file("program")] = .init(state: .content(Fingerprint(text: "\(machine.versions.program)")))
+        return inputs
     }
 
     // The simulation has no logs, ports or strays.
@@ -51,7 +54,7 @@ final class SimulatedPlatform: Platform {
 
 final class SimulatedSpawner: Spawner {
     unowned let node: Node
-    let hangInspector: HangInspector? = nil
+    let hangInspector: (any SilenceInspector)? = nil
     private let machine: SimulatedMachine
     private var group: SimulatedMachine.Group?
     /// Whether the first process had exited before this daemon came.
@@ -159,7 +162,7 @@ final class SimulatedSpawner: Spawner {
     func runSealed(
         _ command: [String],
         timeout: Duration,
-        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+        done: @escaping (NodeCommand.Result, RefusedAttempt?) -> Void
     ) -> () -> Void {
         run(command, timeout: timeout, splitsOutput: false) { done($0, nil) }
     }

@@ -1,0 +1,65 @@
+/// A file for a node's folder.
+package struct NodeFile: Equatable, Sendable {
+    package static let ordinaryMode: UInt32 = 0o644
+    /// Makes git ignore the whole folder.
+    package static let gitIgnore = NodeFile(path: ".gitignore", contents: Array("*\n".utf8))
+
+    package enum Kind: Equatable, Sendable {
+        case regular
+        case folder
+        case link(to: String)
+    }
+
+    package struct Record: Equatable, Sendable {
+        /// The fingerprint of the file in the template, before its placeholders were replaced.
+        package var source: Fingerprint
+        /// The fingerprint of the copy in the node's folder, as the supervisor has written it.
+        package var content: Fingerprint
+
+        package init(source: Fingerprint, content: Fingerprint) {
+            self.source = source
+            self.content = content
+        }
+    }
+
+    /// The path in the folder.
+    package let path: String
+    package let contents: [UInt8]
+    package var kind = Kind.regular
+    package var mode = ordinaryMode
+    /// What to record about the file; nil for one that is never replaced, such as those that nodes write themselves.
+    package var record: NodeFile.Record?
+
+    /// The nodes that its placeholders were filled with; nil for a file that is the same in every node.
+    package var roster: NodeRoster?
+
+    package init(
+        path: String,
+        contents: [UInt8],
+        kind: Kind = .regular,
+        mode: UInt32 = ordinaryMode,
+        record: Record? = nil,
+        roster: NodeRoster? = nil
+    ) {
+        self.path = path
+        self.contents = contents
+        self.kind = kind
+        self.mode = mode
+        self.record = record
+        self.roster = roster
+    }
+
+    /// Whether a change of it in the user's running node-1 is an edit, and not data that the program has written.
+    package var isSource: Bool { isCode || roster != nil || NameHint(path) == .settings }
+
+    /// Whether it is a part of the program that an update may replace.
+    package var isCode: Bool { record != nil && FileKind.isCode(path, mode: mode) }
+
+    /// Whether other users must not read the file, even where they can pass through the node's folder.
+    package static func isPrivate(_ path: String) -> Bool {
+        path == NodeTemplate.settingsFile || NodeTemplate.isWrittenByNodes(path)
+    }
+
+    /// The permissions of the copy in a node's folder.
+    package var installedMode: UInt32 { Self.isPrivate(path) ? mode & 0o700 : mode }
+}

@@ -1,0 +1,61 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import Planning
+import Supervision
+
+/// Answers `up`, `add` and `undelete`: has the ``ChangeExecutor`` carry out the request, and says what has happened.
+package final class UpOperation {
+    private let executor: ChangeExecutor
+    /// Whether this daemon has got such a request yet.
+    private(set) var hasHadRequest = false
+
+    private var parts: SharedParts { executor.parts }
+
+    init(_ executor: ChangeExecutor) {
+        self.executor = executor
+    }
+
+    /// - Parameter done: gets the nodes that are being started. They are not ready yet.
+    package func begin(_ request: ChangeRequest, done: @escaping (Result<NodeNames, APIError>) -> Void) {
+        hasHadRequest = true
+        // A node whose folder was deleted is created anew, as soon as its old process has exited.
+        let deleted = executor.facts.deleted
+        deleted.removeIfFolderIsLost(parts.nodes.all)
+        guard deleted.haveAllExited else {
+            return parts.waiters.once({ deleted.haveAllExited }) { self.begin(request, done: done) }
+        }
+        done(Result { () throws(APIError) in try perform(request) })
+    }
+
+    private func perform(_ request: ChangeRequest) throws(APIError) -> NodeNames {
+        try parts.activity.check(.addNodes)
+        try parts.network.requireForNodes()
+        let (plan, configuration) = try executor.plan(request)
+        let existing = parts.nodes.all
+        let earlierPlan = existing.first?.knownStart?.configuration.plan
+        // `add` promises empty nodes, so it warns of old files. It has to look before the new nodes write any.
+        let isAdd = request.additions?.isAdd == true
+        let onOldFiles =
+            isAdd ? GrowthNotes.onLinkedData(of: plan.new.settings, among: plan.new.all, in: parts.layout) : []
+
+        let onJobs = try executor.carryOut(plan, from: configuration)
+        executor.saver.saveChanges()
+
+        let new = plan.new.nodes.compactMap { parts.nodes[number: $0.settings.number] }
+        var answer = NodeNames(
+            (existing + new).filter { plan.actions[$0.number] != nil }.map(\.name),
+            skipped: plan.new.skipped.map { parts.layout.nodePath(NodeName.name(of: $0)) },
+            takenBack: plan.new.takenBack.map(\.name),
+            restarted: existing.filter { plan.actions[$0.number] == .restart }.map(\.name)
+        )
+        answer.skippedJobs = parts.nodes.all.filter { plan.skips($0.number) }.compactMap(\.role).distinct
+        let notes = UpNotes(configuration: configuration, new: new, nodes: parts.nodes, layout: parts.layout)
+        answer.notes = notes.onRenames + onJobs + (isAdd ? onOldFiles : executor.hooks.notesOnMissingSetup(in: new))
+        answer.notes +=
+            notes.onSides(of: parts.network.faults) + notes.onOrderOfRoles(after: earlierPlan) + notes.onTwins
+        return answer
+    }
+}

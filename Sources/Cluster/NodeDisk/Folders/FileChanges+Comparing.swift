@@ -1,0 +1,118 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import Planning
+import Posix
+
+/// Compares a node's folder with the template.
+extension FileChanges {
+    /// What kind of folder is compared.
+    struct Rules {
+        /// True for `template: node-1`. That node runs in the template's folder, so a changed file may be its data.
+        var isClone = false
+        /// True for a template that is a list. The project may hold logs, whose changes restart no node.
+        var isFromProject = false
+        var deletes = true
+    }
+
+    /// - Parameters:
+    ///   - files: the node's files according to the template as it is now.
+    ///   - render: returns the same for the members that the folder was made with.
+    init(
+        in folder: String,
+        to files: [NodeFile],
+        _ rules: Rules = Rules(),
+        render: (NodeRoster) throws -> [NodeFile]
+    ) throws {
+        self.init()
+        let installed = InstalledFiles(in: folder)
+        isUnfinished = installed.isUnfinished
+        var journals = Journals(in: folder, installed)
+        var earlier: [String: Fingerprint]?
+        if let roster = installed.roster, files.contains(where: { $0.roster ?? roster != roster }) {
+            earlier = [:]
+            for file in try render(roster) { earlier?[file.path] = file.record?.content }
+        }
+        if rules.deletes {
+            try findDeleted(in: folder, installed, besides: Set(files.filter { $0.kind != .folder }.map(\.path)), rules)
+        }
+        for file in files {
+            guard let new = file.record else {
+                guard file.kind == .folder, !rules.isClone else { continue }
+                let isMissing =
+                    try FileInfo.ifExists(at: "\(folder)/\(file.path)") == nil || deleted.contains(file.path)
+                if isMissing, try installed.mayReplace(file.path, in: folder) { incidental.append(file) }
+                continue
+            }
+            let old = installed.files[file.path]
+            let lacksMode = try Self.lacksMode(of: file, in: folder)
+            if old?.content == new.content, !lacksMode { continue }
+            if old == nil, rules.isClone, !file.isCode, file.path != NodeTemplate.settingsFile { continue }
+            // Earlier releases have recorded no roster. Then only a change of the template's file is known to be an edit.
+            let isOnlyRelisted =
+                installed.roster == nil ? old?.source == new.source : old != nil && earlier?[file.path] == old?.content
+            let isData = rules.isClone && !file.isSource || rules.isFromProject && NameHint.isTransient(file.path)
+            let isEdit = lacksMode || !isOnlyRelisted && !isData
+            let isFree =
+                try installed.mayReplace(file.path, in: folder, by: new.content) || isMadeRoomFor(file.path, in: folder)
+            if isFree, try !journals.protect(file.path) {
+                if isEdit { edited.append(file) } else { incidental.append(file) }
+            } else if !isData, old?.content != new.content {
+                if isEdit { kept.append(file.path) } else { keptWithOldPeers.append(file.path) }
+            }
+        }
+        if let settings = edited.first(where: { $0.path == NodeTemplate.settingsFile }) {
+            let port = try DotEnv.load(from: folder)["PORT"]
+            hasOtherPort = port != nil && port != DotEnv(settings.contents)["PORT"]
+        }
+    }
+
+    /// Whether the node's file has lost its execute permission, or is open to more users than the template's file.
+    /// Stricter permissions do not count, because a program may protect its own files.
+    private static func lacksMode(of file: NodeFile, in folder: String) throws(SystemCallError) -> Bool {
+        guard file.mode != NodeFile.ordinaryMode, let info = try FileInfo.ifExists(at: "\(folder)/\(file.path)"),
+            info.kind == .regular
+        else { return false }
+        return file.mode & 0o111 != 0 && info.mode & 0o111 == 0 || info.mode & ~file.mode & 0o066 != 0
+    }
+
+    /// Whether only deleted files are in the way, because a file of the template has become a folder or the reverse.
+    private func isMadeRoomFor(_ path: String, in folder: String) -> Bool {
+        deleted.contains(where: path.isBelow)
+            || (try? Directory.list("\(folder)/\(path)"))?.allSatisfy { deleted.contains("\(path)/\($0)") } == true
+    }
+
+    private mutating func findDeleted(
+        in folder: String,
+        _ installed: InstalledFiles,
+        besides present: Set<String>,
+        _ rules: Rules
+    ) throws(SystemCallError) {
+        var journals = Journals(in: folder, installed)
+        for path in installed.files.keys.sorted() where !present.contains(path) {
+            guard !rules.isClone || NameHint(path).isProgram, !rules.isFromProject || !NameHint.isTransient(path),
+                !path.split(separator: "/").contains(where: { $0 == ".." || NameHint(String($0)) == .litter }),
+                try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
+            else { continue }
+            if try installed.mayReplace(path, in: folder), try !journals.protect(path) {
+                deleted.append(path)
+            } else {
+                spared.append(path)
+            }
+        }
+        // Files stay if their folder holds the node's data: a database needs all its files, even unchanged ones.
+        let places = Set(deleted.map { File.split($0).folder })
+        let inUse = places.filter { place in
+            let path = place == "." ? folder : "\(folder)/\(place)"
+            let isNew = { (name: String) in
+                installed.files["\(place)/\(name)"] == nil && NameHint(name) != .litter
+                    && !installed.files.keys.contains { $0.isBelow("\(place)/\(name)") }
+            }
+            return spared.contains { File.split($0).folder == place }
+                || path != folder && ((try? Directory.list(path)) ?? []).contains(where: isNew)
+        }
+        let data = deleted.filter { inUse.contains(File.split($0).folder) && !NameHint($0).isProgram }
+        deleted.removeAll(where: data.contains)
+        spared += data
+    }
+}

@@ -1,0 +1,56 @@
+import ClusterConfig
+import ControlAPI
+
+/// Everything that the daemon is going to do for a ``ChangeRequest``. Nodes are named by their numbers.
+package struct ChangePlan {
+    /// What a node gets for its next process.
+    package struct Update {
+        package let diff: NodeDiff
+        /// Whether it gets the settings in ``diff``, and the variables of the request. Otherwise it keeps its own.
+        package let hasNewSettings: Bool
+        /// Which of the template's changes it gets, as soon as it has no process.
+        package let files: FileChanges.Selection
+
+        package var number: Int { diff.wanted.number }
+    }
+
+    package let new: NewNodes
+    /// The new nodes that are outside the request's scope, and so begin as stopped nodes.
+    package var newStopped: Set<Int> = []
+    package var updates: [Update] = []
+    /// The nodes that get the settings of cluster.yaml without a new process, because none of their changes needs one.
+    package var liveUpdates: [NodeDiff] = []
+    /// The files that have left the template but stay in such a node, because they may be its data.
+    package var sparedFiles: [Int: [String]] = [:]
+    /// Whether cluster.yaml comes into force for the cluster as a whole.
+    package var appliesClusterFile = false
+    /// The reason for each job that runs.
+    package var jobs: [Int: JobReason] = [:]
+    /// The jobs with `job: once` that have not succeeded and do not run, each with the reason.
+    package var heldJobs: [Int: JobObstacle] = [:]
+    /// The nodes that start or restart, including the new ones.
+    package var actions: [Int: NodeStep.Action] = [:]
+    /// The same, with what each of them waits for.
+    package var steps: [NodeStep] = []
+    /// Nil if the nodes only start again as they were, so that there is nothing new to check.
+    package var needs: MachineNeeds?
+
+    /// Whether a job counts as done without a run, so that the later roles start.
+    package func skips(_ number: Int) -> Bool { heldJobs[number].map { $0 != .failure } ?? false }
+}
+
+/// What a plan needs of the machine. The daemon checks this before it changes anything.
+package struct MachineNeeds {
+    /// All nodes afterwards, by number.
+    package var all: [NodeSettings] = []
+    /// Whether the cluster grows, and so needs more open files.
+    package var hasNewNodes = false
+    /// The nodes whose programs have to exist, by number.
+    package var programs: [NodeSettings] = []
+    /// The existing nodes whose ports have to be free, because they start and have no process.
+    package var idle: [NodeSettings] = []
+    /// The nodes that need ports which they have never had.
+    package var withNewPorts: [NodeSettings] = []
+    /// The ports that the old processes give up.
+    package var vacated: Set<Int> = []
+}

@@ -1,0 +1,101 @@
+import ClusterConfig
+import ControlAPI
+
+// Every command that starts nodes takes the same four steps. The commands differ only in the first.
+//
+//     ChangeRequest   says what the command asks for
+//     ClusterFacts    has all that the decision depends on; the daemon's `FactFinder` gathers it
+//     ChangePlanner   turns these two into a ChangePlan, with `JobRules` for the jobs and `NodeStep` for the order
+//     ChangeExecutor  carries out the plan, in the daemon
+
+/// What `up`, `add`, `start`, `restart`, `undelete` or a save under `--watch` asks of the nodes.
+package struct ChangeRequest {
+    /// Which of the user's changes the existing nodes get.
+    package enum Changes {
+        case none
+        /// The settings in cluster.yaml, for the nodes that are not running.
+        case settings
+        /// Settings, files and programs, as with `--update`.
+        case all
+    }
+
+    /// The nodes that a request is about. All others stay as they are.
+    enum Scope {
+        case cluster
+        /// These nodes, and the nodes of these roles and of all roles that those come after.
+        case part(nodes: Set<Int> = [], roles: Set<String> = [])
+    }
+
+    var scope = Scope.cluster
+    package var changes: Changes
+    /// Whether the stopped nodes in the scope start.
+    var startsStoppedNodes = true
+    /// The nodes that the user has named, and whether each starts or restarts. A named job runs, whatever its kind.
+    var named: [Int: NodeStep.Action] = [:]
+    /// The nodes to create; nil for none.
+    package var additions: AddNodes?
+    /// The variables of the user's shell; nil for those that the cluster has.
+    package var shell: [String: String]?
+}
+
+extension ChangeRequest {
+    /// Creates the request of `undelete`.
+    ///
+    /// - Parameter nodes: the nodes that have come back; nil to start the whole cluster.
+    package init(returning nodes: [NodeSettings]?, shell: [String: String]?) {
+        self.init(scope: nodes.map(Self.scope) ?? .cluster, changes: .settings, shell: shell)
+    }
+
+    /// Creates the request of `up`, of `add`, or of a save under `--watch`.
+    package init(_ body: AddNodes, updating: Bool) {
+        self.init(changes: updating ? .all : .settings, additions: body, shell: body.environment)
+        if !body.roles.isEmpty { scope = .part(roles: Set(body.roles)) }
+        if body.isAdd { changes = .none }
+        if body.isAdd || body.amount == .present { startsStoppedNodes = false }
+    }
+
+    /// Creates the request of `start` or `restart`.
+    ///
+    /// - Parameter withEarlierRoles: whether the roles that the nodes come after start too.
+    package init(_ action: NodeStep.Action, _ nodes: [NodeSettings], updating: Bool, withEarlierRoles: Bool) {
+        self.init(changes: updating ? .all : .none)
+        scope = withEarlierRoles ? Self.scope(of: nodes) : .part(nodes: Set(nodes.map(\.number)))
+        for node in nodes { named[node.number] = action }
+    }
+
+    /// Returns the scope of some nodes and of all that they come after.
+    private static func scope(of nodes: [NodeSettings]) -> Scope {
+        .part(nodes: Set(nodes.map(\.number)), roles: Set(nodes.flatMap(\.prerequisites)))
+    }
+
+    package var needsClusterFile: Bool { changes != .none || additions != nil }
+
+    /// Whether a running node restarts because it is out of date. A request that names nodes restarts no others.
+    var restartsOutOfDateNodes: Bool { changes == .all && named.isEmpty }
+
+    func covers(_ node: NodeSettings, in cluster: ClusterPlan) -> Bool {
+        guard case .part(let nodes, let roles) = scope else { return true }
+        if nodes.contains(node.number) { return true }
+        guard let role = node.role?.name else { return false }
+        return roles.contains { $0 == role || cluster.role(named: $0)?.prerequisites.contains(role) == true }
+    }
+
+    /// Returns whether the request may give a node a new process.
+    package func mayStart(_ node: ExistingNode, in cluster: ClusterPlan) -> Bool {
+        if let action = named[node.number] { return action == .restart || !node.hasProcess }
+        guard covers(node.settings, in: cluster) else { return false }
+        switch node.state {
+        case .created, .stopped, .failed, .backoff, .stopping: return startsStoppedNodes || restartsOutOfDateNodes
+        case .starting, .ready, .unready: return restartsOutOfDateNodes
+        // Stopping a paused node would resume it.
+        case .paused: return false
+        }
+    }
+}
+
+extension AddNodes {
+    /// Whether the request comes from `add`, which only creates nodes.
+    package var isAdd: Bool {
+        if case .more = amount { true } else { false }
+    }
+}

@@ -119,6 +119,7 @@ import Testing
         #expect(try count("3") == 3)
         #expect(try count("--nodes", "3") == 3)
         #expect(try count("3", "-n3") == 3)
+        #expect(throws: Failure.self) { try count("1", "2") }
         let failure = #expect(throws: Failure.self) { try count("3", "--nodes", "4") }
         #expect(failure?.message == "up 3 contradicts --nodes 4; write only one of them")
     }
@@ -128,7 +129,7 @@ import Testing
         #expect(failure("status", "--foreground") != nil)
     }
 
-    @Test(arguments: [("up", ["1", "2"]), ("stop", []), ("down", ["1"]), ("send", ["{}", "{}"])])
+    @Test(arguments: [("undelete", ["1", "2"]), ("stop", []), ("down", ["1"]), ("send", ["{}", "{}"])])
     func countsOfOperandsAreChecked(name: String, operands: [String]) throws {
         let verb = try #require(Verb.all.first { $0.name == name })
         var arguments = ParsedArguments()

@@ -242,6 +242,9 @@ final class ClusterSimulation {
         )
         if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
         for node in chosen where operation == .start || operation == .restart { stopped[node.number] = nil }
+        for earlier in cluster?.parts.nodes.all ?? [] where operation == .start {
+            if chosen.contains(where: { $0.wanted.comesAfter(earlier.wanted) }) { stopped[earlier.number] = nil }
+        }
         let before = operation == .stop || operation == .restart ? undisturbed : []
         do {
             try cluster?.requests.change(chosen, operation, updating: updates) {

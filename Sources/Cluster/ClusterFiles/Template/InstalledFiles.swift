@@ -98,7 +98,7 @@ package struct InstalledFiles: Equatable, Sendable {
         record.planned = [:]
         for path in spared { record.files[path] = nil }
         for path in deleted { record.planned[path] = absent }
-        for file in files { record.planned[file.path] = file.record }
+        for file in files where file.record != nil { record.planned[file.path] = file.record }
         try record.write(in: folder)
 
         for path in deleted {

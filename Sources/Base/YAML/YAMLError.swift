@@ -1,5 +1,3 @@
-import Basics
-
 /// An error in a document, with its position.
 package struct YAMLError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The line, counted from 1.

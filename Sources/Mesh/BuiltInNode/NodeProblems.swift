@@ -1,5 +1,4 @@
 import Basics
-import Gossip
 import Posix
 
 /// What a node knows to be wrong with it, beyond the state of its pool file.

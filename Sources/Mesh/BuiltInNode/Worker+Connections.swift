@@ -1,5 +1,4 @@
 import Gossip
-import HTTP1
 import Transport
 import WebSocket
 

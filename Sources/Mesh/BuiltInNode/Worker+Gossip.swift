@@ -1,5 +1,4 @@
 import Gossip
-import Posix
 import Transport
 import WebSocket
 

@@ -1,4 +1,3 @@
-import Basics
 import Gossip
 import Posix
 import Transport

@@ -1,5 +1,3 @@
-import WebSocket
-
 /// Something that the state machine asks the shell to do. The shell carries out actions in order.
 package enum GossipAction: Equatable, Sendable {
     /// Dial the address and report the outcome under this identifier.

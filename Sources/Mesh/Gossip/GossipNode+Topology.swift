@@ -1,5 +1,4 @@
 import Basics
-import Hashing
 import WebSocket
 
 /// Which nodes of a mesh are linked. All nodes of a mesh must have the same topology.

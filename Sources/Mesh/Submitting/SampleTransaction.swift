@@ -1,4 +1,3 @@
-import Basics
 import Hashing
 import JSON
 import Posix

@@ -1,6 +1,5 @@
 import Basics
 import EventLoop
-import HTTP1
 import Posix
 import WebSocket
 

@@ -1,5 +1,3 @@
-import HTTP1
-
 /// Lets a client send its first message in the request that opens the connection. This saves a round trip.
 ///
 /// A server that has read the message says so in its answer. If it does not, the client sends the message again once the

@@ -1,5 +1,3 @@
-import Basics
-
 /// Limits on the memory, work and time that a peer can cost.
 package struct WebSocketLimits: Sendable {
     /// The largest message, in bytes of all fragments together. Beyond it the connection is closed with 1009.

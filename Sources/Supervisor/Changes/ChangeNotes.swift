@@ -3,7 +3,6 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
-import Posix
 import Supervision
 
 // How the verbs deal with edits. The daemon compares and applies; see its folder Changes.

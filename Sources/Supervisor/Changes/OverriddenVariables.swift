@@ -1,7 +1,6 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
 import Posix
 
 /// Names the variables of the user's shell that an `env_file` overrides.

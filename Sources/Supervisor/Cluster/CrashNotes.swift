@@ -2,7 +2,6 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
-import Inspect
 
 /// Tells of each node that crashes or is given up, and of each hook that fails, for `up --foreground` and `--watch`.
 struct CrashNotes {

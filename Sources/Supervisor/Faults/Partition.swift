@@ -1,5 +1,3 @@
-import ClusterFiles
-import Basics
 import CommandKit
 import ControlAPI
 

@@ -1,5 +1,4 @@
 import CommandKit
-import ControlAPI
 
 extension Verb {
     static let completions = Verb(

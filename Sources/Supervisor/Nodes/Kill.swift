@@ -1,5 +1,4 @@
 import Basics
-import ClusterFiles
 import CommandKit
 import ControlAPI
 

@@ -1,4 +1,3 @@
-import Basics
 import CommandKit
 import ControlAPI
 import JSON

@@ -1,5 +1,3 @@
-import Basics
-import ClusterFiles
 import CommandKit
 import ControlAPI
 

@@ -2,7 +2,6 @@ import Basics
 import ClusterFiles
 import ControlAPI
 import HuntModel
-import Inspect
 import Posix
 import Supervision
 

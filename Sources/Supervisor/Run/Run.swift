@@ -5,7 +5,6 @@ import CommandKit
 import ControlAPI
 import Copies
 import Posix
-import WireCalls
 
 // `run` gives a command a cluster of its own.
 //

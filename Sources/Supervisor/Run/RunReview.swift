@@ -1,10 +1,8 @@
 import Basics
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import Copies
 import HuntModel
-import Inspect
 import Posix
 
 /// Collects what a test leaves in its copy, before the copy is deleted.

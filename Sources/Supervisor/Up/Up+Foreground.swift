@@ -1,4 +1,3 @@
-import Basics
 import ClusterFiles
 import CommandKit
 import Posix

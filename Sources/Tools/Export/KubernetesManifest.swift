@@ -2,7 +2,6 @@ import Basics
 import ClusterConfig
 import CommandKit
 import Hashing
-import JSON
 
 /// The objects that run a cluster on Kubernetes 1.28 or later.
 struct KubernetesManifest {

@@ -1,4 +1,3 @@
-import Basics
 import ClusterConfig
 
 /// Private-use characters that stand for text that Kubernetes fills in.

@@ -1,4 +1,3 @@
-import Basics
 import ClusterConfig
 
 /// Gives a service the variables that cluster.yaml refers to, from a file that the user installs.

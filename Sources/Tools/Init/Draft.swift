@@ -1,6 +1,5 @@
 import Basics
 import ClusterConfig
-import YAML
 
 // `init --from` translates a compose file or a Procfile into a Draft. Only Init+Draft touches the disk.
 //

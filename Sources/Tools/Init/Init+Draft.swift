@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 import ClusterFiles
 import CommandKit
 import JSON

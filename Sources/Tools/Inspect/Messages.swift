@@ -2,7 +2,6 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
-import JSON
 import Posix
 import Supervision
 

@@ -1,6 +1,5 @@
 import Basics
 import ClusterConfig
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import Copies

@@ -1,4 +1,3 @@
-import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
@@ -7,7 +6,6 @@ import EventLoop
 import HuntModel
 import HuntRunner
 import MaelstromModel
-import Posix
 
 /// Something that ends a test before its verdict: a node has broken the protocol, or its process has ended.
 struct Mishap {

@@ -5,7 +5,6 @@ import CommandKit
 import ControlAPI
 import HuntModel
 import JSON
-import MaelstromModel
 
 /// Prints the result of a test: the verdict, what proves a failure, and the figures.
 struct TestReport {

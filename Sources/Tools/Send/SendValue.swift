@@ -1,6 +1,4 @@
 import Basics
-import ClusterConfig
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntStories

@@ -1,7 +1,6 @@
 import Basics
 import CommandKit
 import ControlAPI
-import JSON
 import Posix
 import Supervision
 

@@ -1,5 +1,4 @@
 import Supervision
-import YAML
 
 /// Checks the keys that say where a program runs: `directory`, `hostname`, and a shell around its command.
 extension ClusterPlan {

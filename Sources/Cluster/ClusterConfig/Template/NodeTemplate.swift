@@ -1,5 +1,4 @@
 import Basics
-import YAML
 
 // How the texts of a template become those of one node.
 //

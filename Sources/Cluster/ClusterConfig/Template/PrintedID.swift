@@ -1,5 +1,3 @@
-import YAML
-
 /// What the standard output of the hook `init` amounts to.
 package enum PrintedID: Equatable, Sendable {
     case valid(String)

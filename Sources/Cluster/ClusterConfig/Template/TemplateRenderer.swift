@@ -1,5 +1,3 @@
-import YAML
-
 /// Replaces placeholders such as `{{port}}` by their ``TemplateValues``.
 ///
 /// Spaces inside the braces are ignored. `{{{{` stands for a literal `{{`; single braces, and `}}` outside a placeholder,

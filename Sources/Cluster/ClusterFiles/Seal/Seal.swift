@@ -1,4 +1,3 @@
-import ClusterConfig
 import Posix
 
 // A seal closes everything to some processes, and lists what stays open. It fits around a whole temporary cluster, or

@@ -1,4 +1,3 @@
-import ClusterConfig
 import JSON
 import Posix
 

@@ -1,4 +1,3 @@
-import Basics
 import Posix
 
 /// Finds out when each of the project's sources has last changed. A file tells that itself, unless it has been deleted. So

@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 import Posix
 
 /// The pool files of removed nodes. Each stays in `.supervisor` until another node has taken it over, or until

@@ -1,5 +1,4 @@
 import Basics
-import JSON
 
 /// How well this machine has kept the times of the network: the member `lateness` of the status.
 ///

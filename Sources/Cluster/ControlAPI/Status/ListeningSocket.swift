@@ -1,5 +1,3 @@
-import JSON
-
 /// A socket on which a node listens, or takes datagrams.
 package struct ListeningSocket: Equatable, Sendable {
     /// `tcp` or `udp`.

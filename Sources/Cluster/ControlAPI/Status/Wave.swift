@@ -1,6 +1,3 @@
-import Basics
-import JSON
-
 /// The nodes at which reads have found a value: the body of `POST /v1/waves`, and a member of the event `value`.
 ///
 /// The daemon cannot recognise a value in the messages of an arbitrary program. So `send` reads the nodes, and reports

@@ -1,4 +1,3 @@
-import Basics
 import Supervision
 
 /// Names many nodes at once. In a cluster without roles, consecutive nodes become a range.

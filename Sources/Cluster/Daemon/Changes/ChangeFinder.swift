@@ -1,10 +1,8 @@
-import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import NodeDisk
 import Planning
-import Posix
 
 /// A node, and how it differs from what the user's files say.
 struct ComparedNode {

@@ -1,10 +1,8 @@
 import Basics
 import ClusterConfig
-import ClusterFiles
 import ControlAPI
 import NodeDisk
 import Planning
-import Posix
 
 /// Copies the template's changes into the folders of nodes.
 ///

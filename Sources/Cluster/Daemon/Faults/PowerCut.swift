@@ -3,7 +3,6 @@ import ClusterFiles
 import ControlAPI
 import DaemonNetwork
 import Posix
-import Supervision
 
 // A killed process loses nothing that it has written, because the kernel still has it. To imitate a power cut without
 // root, the daemon remembers what each file held when it was last synchronised, and puts that back after the kill.

@@ -1,6 +1,5 @@
 import Basics
 import ControlAPI
-import Posix
 import Supervision
 
 /// The codes and messages of node events, as `supervisor events` shows them.

@@ -1,7 +1,6 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
 import WireCalls
 
 /// Builds the environment of a node's process.

@@ -1,6 +1,4 @@
-import Basics
 import ClusterConfig
-import ClusterFiles
 import ControlAPI
 import NodeDisk
 import Planning

@@ -1,6 +1,5 @@
 import ClusterConfig
 import ControlAPI
-import Supervision
 
 /// The nodes whose folders `keep_data` protects. A node keeps its mark until cluster.yaml says `keep_data: false`,
 /// because the file of another branch may lack the key or the whole role.

@@ -3,7 +3,6 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
-import Supervision
 
 /// The warnings of `up` and `add` about new nodes.
 enum GrowthNotes {

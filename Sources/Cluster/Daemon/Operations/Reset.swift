@@ -5,7 +5,6 @@ import ControlAPI
 import DaemonNetwork
 import NodeDisk
 import Planning
-import Posix
 import Supervision
 
 /// Resets a running cluster: kills the nodes, heals the faults, renews the folders and starts the nodes.

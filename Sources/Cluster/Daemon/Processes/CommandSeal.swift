@@ -1,6 +1,4 @@
-import Basics
 import ClusterFiles
-import ControlAPI
 import Posix
 import WireCalls
 

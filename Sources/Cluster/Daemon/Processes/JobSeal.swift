@@ -1,6 +1,5 @@
 import Basics
 import ControlAPI
-import Posix
 import Supervision
 
 /// The seal around one run of a job that has started by itself.

@@ -1,8 +1,6 @@
 import Basics
-import ClusterFiles
 import Posix
 import Supervision
-import WireCalls
 
 /// Waits for the processes of a node to exit, and tells the ``Node``.
 ///

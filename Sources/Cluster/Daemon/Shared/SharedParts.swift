@@ -1,6 +1,5 @@
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
 import DaemonNetwork
 import EventLoop
 import NodeDisk

@@ -1,4 +1,3 @@
-import Basics
 import ClusterFiles
 import EventLoop
 import Posix

@@ -4,7 +4,6 @@ import ControlAPI
 import Daemon
 import EventLoop
 import Posix
-import Supervision
 
 /// Notices when folders or files of the running cluster are deleted, so that nothing keeps a port without a folder, and
 /// commands can always reach the daemon.

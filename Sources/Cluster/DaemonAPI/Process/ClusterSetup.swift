@@ -1,7 +1,6 @@
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
-import Posix
 
 /// The validated configuration of the cluster: the plan and the templates.
 struct ClusterSetup: Sendable {

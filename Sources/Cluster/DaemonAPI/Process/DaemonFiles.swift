@@ -1,5 +1,4 @@
 import ClusterFiles
-import ControlAPI
 import NodeDisk
 import Posix
 

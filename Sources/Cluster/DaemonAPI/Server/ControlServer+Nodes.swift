@@ -2,7 +2,6 @@ import Basics
 import ClusterConfig
 import ControlAPI
 import Daemon
-import JSON
 import Planning
 
 /// Reads the requests that change nodes, and passes them to their operations.

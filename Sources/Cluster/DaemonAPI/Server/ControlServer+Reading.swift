@@ -1,4 +1,3 @@
-import ClusterFiles
 import ControlAPI
 import Daemon
 import Gossip

@@ -1,7 +1,6 @@
 import Basics
 import ControlAPI
 import Daemon
-import JSON
 
 extension ControlServer {
     /// Passes a transaction to a node, and answers as the node's ``Intake`` says.

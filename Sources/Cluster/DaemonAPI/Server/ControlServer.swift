@@ -1,5 +1,4 @@
 import APIDescription
-import Basics
 import ClusterFiles
 import ControlAPI
 import Daemon

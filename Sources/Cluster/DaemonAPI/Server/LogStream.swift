@@ -1,8 +1,6 @@
-import Basics
 import ClusterFiles
 import ControlAPI
 import EventLoop
-import HTTP1
 import Posix
 import Transport
 

@@ -1,7 +1,6 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
 import EventLoop
 import Posix
 import WireCalls

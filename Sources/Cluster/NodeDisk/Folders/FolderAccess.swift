@@ -1,6 +1,5 @@
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
 import Posix
 import Supervision
 

@@ -1,6 +1,5 @@
 import Basics
 import ControlAPI
-import Supervision
 
 /// Detects crash loops in nodes that pass their readiness check first. For example, gunicorn opens its port and only
 /// then fails to load the application. Such a node looks ready most of the time, but the mesh is not formed with it.

@@ -1,5 +1,3 @@
-import Basics
-
 /// The options by which a program limits how long TCP waits for the peer (tcp(7)).
 package struct SocketTimeouts: Equatable {
     package struct KeepAlive: Equatable {

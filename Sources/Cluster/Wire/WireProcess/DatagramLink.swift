@@ -1,7 +1,6 @@
 import Basics
 import ControlAPI
 import EventLoop
-import Posix
 import WireCalls
 import WireModel
 

@@ -1,6 +1,4 @@
-import Basics
 import ControlAPI
-import EventLoop
 import Posix
 import WireModel
 

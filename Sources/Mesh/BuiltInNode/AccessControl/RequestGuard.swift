@@ -1,6 +1,5 @@
 import HTTP1
 import Posix
-import Transport
 import WebSocket
 
 /// Rejects requests from web pages. Browsers name the page's origin in the `Origin` field. The `Host` field reveals DNS

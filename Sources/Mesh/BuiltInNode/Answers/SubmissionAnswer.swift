@@ -1,6 +1,5 @@
 import ControlAPI
 import Gossip
-import HTTP1
 import Transport
 
 /// The answer to a submitted transaction.

@@ -1,7 +1,6 @@
 import Basics
 import ControlAPI
 import Gossip
-import JSON
 
 /// Applies the requested faults to this node's links.
 extension Worker {

@@ -1,7 +1,6 @@
 import ControlAPI
 import Gossip
 import HTTP1
-import Posix
 import Transport
 
 /// Opens, serves and closes links over HTTP. Their messages take the same path as WebSocket messages.

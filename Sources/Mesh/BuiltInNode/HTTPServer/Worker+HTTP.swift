@@ -1,9 +1,7 @@
 import Gossip
 import HTTP1
 import JSON
-import Posix
 import Transport
-import WebSocket
 
 /// Answers HTTP requests. Handshakes and transactions take the same path as WebSocket messages.
 extension Worker {

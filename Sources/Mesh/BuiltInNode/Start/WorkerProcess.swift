@@ -1,5 +1,4 @@
 import EventLoop
-import Gossip
 import Posix
 
 /// The arguments of `node-worker`.

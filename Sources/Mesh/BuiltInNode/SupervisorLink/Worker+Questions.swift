@@ -1,6 +1,5 @@
 import ControlAPI
 import Gossip
-import Posix
 
 /// Answers the daemon's questions about the pool, which it asks for the clients of the control socket.
 extension Worker {

@@ -1,7 +1,6 @@
 import Basics
 import EventLoop
 import Gossip
-import Posix
 
 /// Keeps the command of `mesh.validate` running, and passes transactions and verdicts between it and the node.
 ///

@@ -1,5 +1,3 @@
-import WebSocket
-
 /// The contacts of an address book, by address. A contact keeps its place in memory, so that a change does not copy it.
 struct ContactTable: Sendable {
     private var places: [NodeAddress.Key: Int] = [:]

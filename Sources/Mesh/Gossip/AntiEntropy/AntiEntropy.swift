@@ -1,5 +1,4 @@
 import Basics
-import Hashing
 
 /// Decides when a node compares its pool with a peer's, and remembers what the node has announced and requested.
 ///

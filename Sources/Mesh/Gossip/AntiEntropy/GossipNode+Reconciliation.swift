@@ -1,5 +1,4 @@
 import Basics
-import Hashing
 
 /// Anti-entropy: two native nodes compare the hash trees of their pools and send each other only what is missing.
 ///

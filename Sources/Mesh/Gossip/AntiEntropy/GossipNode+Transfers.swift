@@ -1,5 +1,3 @@
-import Hashing
-
 /// Fills the ``PoolTransfer`` of each link, and hands it to the shell piece by piece.
 extension GossipNode {
     /// Returns the next piece of what the node owes a peer. Call this after the turn's batch, if the link has room.

@@ -1,5 +1,4 @@
 import Basics
-import Hashing
 import WebSocket
 
 /// Handles HANDSHAKE: identifies peers, and keeps one link between two native nodes.

@@ -1,5 +1,4 @@
 import Basics
-import WebSocket
 
 /// The open links of a node and the peers at their other ends.
 package struct LinkTable: Sendable {

@@ -1,5 +1,4 @@
 import JSON
-import WebSocket
 
 /// A message between nodes, or from a client.
 package enum Message {

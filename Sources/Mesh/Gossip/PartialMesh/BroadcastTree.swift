@@ -1,6 +1,4 @@
 import Basics
-import Hashing
-import WebSocket
 
 /// What a node of a partial mesh remembers about transactions that are spreading through the mesh.
 ///

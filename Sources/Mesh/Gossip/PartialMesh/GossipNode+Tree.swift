@@ -1,5 +1,4 @@
 import Basics
-import Hashing
 
 /// How transactions travel through a partial mesh: nodes push them along a tree, and repair the tree with GRAFT and
 /// PRUNE.

@@ -1,5 +1,4 @@
 import Basics
-import WebSocket
 
 // A partial mesh has two layers: membership (HyParView) chooses the links, and broadcast (Plumtree) uses them.
 //

@@ -1,5 +1,4 @@
 import Basics
-import Hashing
 import JSON
 
 /// Handles every incoming message, and checks, stores and forwards transactions.

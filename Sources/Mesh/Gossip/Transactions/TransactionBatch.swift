@@ -1,5 +1,4 @@
 import Basics
-import Hashing
 
 /// Who waits for the answer to a transaction.
 package enum Submitter: Hashable, Sendable {

@@ -1,6 +1,5 @@
 import Basics
 import Gossip
-import WebSocket
 
 /// Passes events to the state machines of the nodes.
 extension Simulator {

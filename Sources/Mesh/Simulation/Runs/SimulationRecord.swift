@@ -1,5 +1,4 @@
 import Basics
-import Gossip
 
 /// What happened in a simulated network, for people who want to look at it. Recording changes nothing about the run.
 package struct SimulationRecord: Sendable {

@@ -1,5 +1,4 @@
 import Basics
-import Gossip
 import Hashing
 
 /// The results of a run. All times are simulated.

@@ -1,5 +1,4 @@
 import Basics
-import Gossip
 import WebSocket
 
 /// Carries out a plan in steps of a few simulated milliseconds, so that the caller can show the progress.

@@ -1,6 +1,5 @@
 import Basics
 import HTTP1
-import WebSocket
 
 /// The state of a client for HTTP requests.
 final class HTTPClient {

@@ -1,4 +1,3 @@
-import Basics
 import EventLoop
 import HTTP1
 import JSON

@@ -3,7 +3,6 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import EventLoop
-import JSON
 import Posix
 import Submitting
 import Transport

@@ -1,8 +1,6 @@
 import Basics
-import ClusterConfig
 import CommandKit
 import ControlAPI
-import HuntModel
 import Posix
 
 /// Compares the cluster and the machine before and after a measurement: the bytes sent, and whether the machine kept up.

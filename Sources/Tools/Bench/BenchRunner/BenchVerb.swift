@@ -1,4 +1,3 @@
-import Basics
 import BenchLoad
 import ClusterConfig
 import ClusterFiles

@@ -1,6 +1,5 @@
 import Basics
 import BenchLoad
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import JSON

@@ -1,7 +1,5 @@
 import Basics
 import BenchLoad
-import ClusterConfig
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel

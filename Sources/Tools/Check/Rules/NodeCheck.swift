@@ -1,10 +1,8 @@
 import Basics
 import BenchLoad
 import ClusterFiles
-import CommandKit
 import Copies
 import EventLoop
-import JSON
 import Posix
 import Submitting
 import Supervision

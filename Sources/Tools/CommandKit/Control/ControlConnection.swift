@@ -2,7 +2,6 @@ import Basics
 import ClusterFiles
 import ControlAPI
 import HTTP1
-import JSON
 import Posix
 
 /// An HTTP/1.1 connection to the control socket.

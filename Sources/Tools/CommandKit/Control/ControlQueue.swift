@@ -1,7 +1,6 @@
 import ClusterFiles
 import ControlAPI
 import EventLoop
-import Posix
 
 /// Sends requests to a daemon without blocking, so that one thread can drive several clusters.
 package final class ControlQueue {

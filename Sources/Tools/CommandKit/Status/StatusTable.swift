@@ -1,4 +1,3 @@
-import ClusterFiles
 import Basics
 import ClusterConfig
 import ControlAPI

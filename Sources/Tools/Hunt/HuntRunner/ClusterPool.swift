@@ -1,8 +1,6 @@
-import Basics
 import ClusterFiles
 import CommandKit
 import EventLoop
-import HuntModel
 import HuntSearch
 import Posix
 import Workload

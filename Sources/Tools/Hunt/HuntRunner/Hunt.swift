@@ -1,12 +1,10 @@
 import Basics
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import Copies
 import HuntModel
 import HuntSearch
 import HuntStories
-import Inspect
 import Posix
 import Workload
 

@@ -1,13 +1,10 @@
 import Basics
-import ClusterConfig
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel
 import HuntSearch
 import HuntStories
 import JSON
-import Posix
 
 /// The three answers of a hunt, as `--json` spells them.
 enum Conclusion: String {

@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 import CommandKit
 import ControlAPI
 import EventLoop

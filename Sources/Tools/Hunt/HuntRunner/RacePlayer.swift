@@ -2,7 +2,6 @@ import Basics
 import CommandKit
 import ControlAPI
 import EventLoop
-import HuntModel
 import HuntStories
 import Posix
 import Supervision

@@ -3,7 +3,6 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Glibc
-import HuntModel
 import HuntStories
 import Inspect
 import JSON

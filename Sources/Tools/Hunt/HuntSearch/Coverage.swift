@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 import ControlAPI
 import HuntModel
 import HuntStories

@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 
 // A draft begins with a role for each service. Numbered services such as node1, node2 and node3 are then folded into one
 // role, so that `up 5` and `add` can make more of them.

@@ -4,7 +4,6 @@ import CommandKit
 import ControlAPI
 import JSON
 import Posix
-import Supervision
 
 // `record` collects a run in a SavedRun, and RunFile writes that into a page that opens without a server.
 //

@@ -4,7 +4,6 @@ import ControlAPI
 import JSON
 import PageFiles
 import Posix
-import Supervision
 
 /// What happened in a mesh, as the page reads it from a saved file: documents of the control API.
 ///

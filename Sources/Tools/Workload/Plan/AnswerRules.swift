@@ -1,7 +1,6 @@
 import Basics
 import Hashing
 import HuntModel
-import HuntStories
 import Posix
 
 /// Decides what a node's answer means. In doubt it is `unknown`, which accuses nobody.

@@ -1,6 +1,5 @@
 import ClusterConfig
 import HuntModel
-import HuntStories
 import Posix
 import YAML
 

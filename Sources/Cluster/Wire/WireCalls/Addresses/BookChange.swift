@@ -4,7 +4,6 @@ import ControlAPI
 import JSON
 import Posix
 import Supervision
-import WireModel
 
 /// A socket of a node. ``Loopback`` explains its addresses; none of them is in mapped form.
 package struct Binding: Equatable, Sendable {

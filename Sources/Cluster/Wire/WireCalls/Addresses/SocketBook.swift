@@ -1,4 +1,3 @@
-import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix

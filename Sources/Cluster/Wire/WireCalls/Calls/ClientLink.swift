@@ -1,6 +1,3 @@
-import Basics
-import ControlAPI
-import JSON
 import Posix
 
 // With `run --client-faults`, the command is a member of the network, with the number `NodeName.clientNumber`.

@@ -1,4 +1,3 @@
-import ClusterConfig
 import Posix
 
 /// Carries out `bind` and `listen`, and enters the sockets in the address book.

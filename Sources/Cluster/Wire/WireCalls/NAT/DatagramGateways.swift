@@ -1,4 +1,3 @@
-import Basics
 import ControlAPI
 import EventLoop
 import Posix

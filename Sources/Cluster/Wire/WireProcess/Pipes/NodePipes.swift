@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 import EventLoop
 import JSON
 import MaelstromLines

@@ -1,4 +1,3 @@
-import Basics
 import HuntStories
 
 /// What a client asks a node to do with a key.

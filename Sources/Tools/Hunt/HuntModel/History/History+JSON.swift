@@ -1,5 +1,3 @@
-import Basics
-import ClusterConfig
 import ControlAPI
 import HuntStories
 import JSON

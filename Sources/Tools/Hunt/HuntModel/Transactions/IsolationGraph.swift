@@ -1,4 +1,3 @@
-import Basics
 import ClusterConfig
 
 /// A graph of transactions that has a cycle exactly if their dependencies have one that a level forbids.

@@ -1,5 +1,4 @@
 import Basics
-import CommandKit
 import ControlAPI
 import HuntModel
 import JSON

@@ -1,4 +1,3 @@
-import Basics
 import HuntModel
 import HuntStories
 import Supervision

@@ -1,4 +1,3 @@
-import Basics
 import HuntStories
 
 /// Decides how many lives run side by side.

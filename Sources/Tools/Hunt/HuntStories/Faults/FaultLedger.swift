@@ -1,4 +1,3 @@
-import Basics
 import ControlAPI
 
 /// Chooses the API calls that begin and end each fault, and records the fault's effect.

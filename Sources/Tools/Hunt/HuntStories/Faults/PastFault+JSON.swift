@@ -1,4 +1,3 @@
-import ClusterConfig
 import ControlAPI
 import JSON
 

@@ -1,4 +1,3 @@
-import Basics
 import ClusterConfig
 
 /// What hunts have learnt about a story. Its file has these lines after the steps:

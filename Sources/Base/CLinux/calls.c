@@ -7,10 +7,12 @@
 #include <linux/seccomp.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -41,15 +43,32 @@ void linux_hasten_answers(int intercepted) {
     ioctl(intercepted, SECCOMP_IOCTL_NOTIF_SET_FLAGS, SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP);
 }
 
-int linux_next_call(int intercepted, struct linux_call *call) {
-    struct seccomp_notif notification;
+int linux_share_first_call(struct linux_first_call **shared) {
+    int descriptor = memfd_create("first call", MFD_CLOEXEC);
+    if (descriptor < 0) return -1;
+    // A write that fails is easier to report than the SIGBUS of a page that cannot be had.
+    static const struct linux_first_call empty;
+    if (write(descriptor, &empty, sizeof empty) == sizeof empty) {
+        *shared = mmap(NULL, sizeof empty, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
+        if (*shared != MAP_FAILED) return descriptor;
+    }
+    int code = errno;
+    close(descriptor);
+    errno = code;
+    return -1;
+}
+
+int linux_next_call(int intercepted, struct linux_call *call, struct linux_first_call *shared) {
+    struct seccomp_notif own;
+    _Static_assert(sizeof own <= offsetof(struct linux_first_call, process), "the call fits before the pid");
+    struct seccomp_notif *notification = shared ? (struct seccomp_notif *)shared : &own;
     // The kernel refuses a buffer that is not zeroed.
-    memset(&notification, 0, sizeof notification);
-    if (ioctl(intercepted, SECCOMP_IOCTL_NOTIF_RECV, &notification) != 0) return -1;
-    call->id = notification.id;
-    call->thread = (pid_t)notification.pid;
-    call->number = notification.data.nr;
-    memcpy(call->arguments, notification.data.args, sizeof call->arguments);
+    memset(notification, 0, sizeof own);
+    if (ioctl(intercepted, SECCOMP_IOCTL_NOTIF_RECV, notification) != 0) return -1;
+    call->id = notification->id;
+    call->thread = (pid_t)notification->pid;
+    call->number = notification->data.nr;
+    memcpy(call->arguments, notification->data.args, sizeof call->arguments);
     return 0;
 }
 

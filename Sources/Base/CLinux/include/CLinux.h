@@ -383,8 +383,19 @@ enum linux_disk_need linux_need_of_disk_request(const struct linux_disk_request 
 /// Makes answers faster where the kernel can.
 void linux_hasten_answers(int intercepted);
 
-/// Takes the next call: 0, or -1 and errno; ENOENT if the thread has been killed meanwhile.
-int linux_next_call(int intercepted, struct linux_call *call);
+/// A `struct seccomp_notif`, which begins with the call's id, and the pid of the process that the filter was made for.
+struct linux_first_call {
+    uint64_t id;
+    uint64_t rest[15];
+    pid_t process;
+};
+
+/// Maps memory that other processes can read through the returned descriptor; -1 and errno.
+int linux_share_first_call(struct linux_first_call **shared);
+
+/// Takes the next call: 0, or -1 and errno; ENOENT if the thread has been killed meanwhile. The kernel writes the call
+/// into `shared` too, unless that is null.
+int linux_next_call(int intercepted, struct linux_call *call, struct linux_first_call *shared);
 
 /// Whether the call still waits for an answer. If so, what was read from the thread before belongs to the call.
 int linux_call_waits(int intercepted, uint64_t id);

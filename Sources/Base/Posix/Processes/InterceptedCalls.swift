@@ -36,10 +36,10 @@ package struct InterceptedCalls: ~Copyable {
     }()
 
     /// Takes the next call; nil if its thread was killed meanwhile. Waits if there is none.
-    package func next() throws(SystemCallError) -> InterceptedCall? {
+    package func next(notingIn first: FirstCall? = nil) throws(SystemCallError) -> InterceptedCall? {
         var call = linux_call()
         do {
-            _ = try systemCall("seccomp", "next call") { linux_next_call(descriptor.rawValue, &call) }
+            _ = try systemCall("seccomp", "next call") { linux_next_call(descriptor.rawValue, &call, first?.memory) }
         } catch let error where error.code == ENOENT {
             return nil
         }

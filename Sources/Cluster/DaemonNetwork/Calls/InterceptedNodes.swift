@@ -47,6 +47,9 @@ final class InterceptedNodes {
         report = connector.report
     }
 
+    /// Nil if the memory cannot be had. Only a kill at one instant needs it.
+    private(set) lazy var firstCall = try? FirstCall()
+
     var all: [NodeCalls] { Array(calls.values) }
 
     subscript(pid pid: Int) -> NodeCalls? { Int32(exactly: pid).flatMap { calls[$0] } }

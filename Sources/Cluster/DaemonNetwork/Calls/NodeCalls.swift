@@ -70,7 +70,9 @@ final class NodeCalls: EventSource {
         // The wire process may have taken the call, and waiting for another would block.
         if isWithWire { return }
         do throws(SystemCallError) {
-            guard let call = try sockets.calls.next() else { return }
+            let first = latest == nil ? all.firstCall : nil
+            first?.expect(from: pid)
+            guard let call = try sockets.calls.next(notingIn: first) else { return }
             if let latest, call.id != latest &+ 1 { all.interrupted.missedCall(of: node, before: call.executable) }
             announceIfDue(call.id)
             answer(call)
@@ -178,7 +180,8 @@ final class NodeCalls: EventSource {
     func shareWithWire() {
         DaemonLog.noting {
             let copy = try sockets.calls.descriptor.duplicate()
-            wire.send(.keepCalls(node: node, pid: Int(pid)), owning: [copy.take()])
+            let firstCall = try all.firstCall?.descriptor.duplicate().take()
+            wire.send(.keepCalls(node: node, pid: Int(pid)), owning: [copy.take(), firstCall].compactMap(\.self))
             for id in heldSyncs { announce(heldSync: id) }
             announceLatest()
         }

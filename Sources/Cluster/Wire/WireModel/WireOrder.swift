@@ -4,7 +4,7 @@ import JSON
 /// What the daemon tells the wire process. Descriptors travel with the message.
 package enum WireOrder: Equatable, Sendable {
     /// Keep this duplicate of the descriptor at which calls of a node's processes arrive (`pid` is the first of them),
-    /// and answer them while no daemon runs.
+    /// and answer them while no daemon runs. A second descriptor leads to the daemon's `FirstCall`.
     case keepCalls(node: String, pid: Int)
     /// Receive these calls from now on, and pass on as ``WireReport/call(pid:_:)`` what only the daemon can answer.
     case receiveCalls(pid: Int)

@@ -36,6 +36,8 @@ package final class WireProcess: EventSource {
     private let listener: FileDescriptor
     private var daemon: PacketChannel?
     private var kept: [Int: KeptCalls] = [:]
+    /// Leads to the daemon's ``FirstCall``.
+    private var firstCall: FileDescriptor?
     private var connections: [Int: RelayedConnection] = [:]
     private var links: [String: [String: LinkDirection]] = [:]
     /// By the numbers of sender and receiver.
@@ -124,6 +126,7 @@ package final class WireProcess: EventSource {
         for change in book.contents { report(.book(change.json)) }
         for link in datagramLinks.values { link.reportLink() }
         for node in pipes?.nodes ?? [] { node.reportState() }
+        noteUnannouncedCall()
         for calls in kept.values {
             calls.answerLostCalls()
             calls.receive(false)
@@ -139,11 +142,18 @@ package final class WireProcess: EventSource {
     private func daemonIsGone() {
         daemon = nil
         releaseTraps { _ in true }
+        noteUnannouncedCall()
         for calls in kept.values {
             calls.answerLostCalls()
             calls.receive(true)
         }
         exitIfUseless()
+    }
+
+    /// Finds the first call of a process, if the daemon was killed between receiving and announcing it.
+    private func noteUnannouncedCall() {
+        guard let descriptor = firstCall.take(), let (pid, id) = FirstCall.read(from: descriptor) else { return }
+        if let calls = kept[Int(pid)], calls.latest == nil { calls.latest = id }
     }
 
     func exitIfUseless() {
@@ -162,6 +172,7 @@ package final class WireProcess: EventSource {
                 // Even without an interest, epoll reports the exit of the last process.
                 try loop.register(calls.sockets.calls.descriptor.rawValue, source: calls, interest: [])
                 kept[pid] = calls
+                firstCall = descriptors.take()
             case .receiveCalls(let pid): kept[pid]?.receive(true) ?? report(.cannotReceive(pid: pid))
             case .book(let change): apply(try BookChange(change))
             case .datagram(let route, let payload):

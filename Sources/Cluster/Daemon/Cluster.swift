@@ -124,7 +124,7 @@ package final class Cluster {
     private var changes: ChangeExecutor {
         ChangeExecutor(
             parts: parts,
-            facts: FactFinder(applied: parts.applied, reader: reader, finder: finder, deleted: deletedNodes),
+            finder: FactFinder(applied: parts.applied, reader: reader, finder: finder, deleted: deletedNodes),
             copier: copier,
             platform: platform,
             gate: gate,

@@ -36,6 +36,15 @@ def test_a_tracked_file_is_a_source_whatever_its_name_and_the_ignores(project):
     assert "seed/first.db has changed" in project.say("up", "--update")
 
 
+def test_a_file_that_a_sparse_checkout_leaves_out_is_not_deleted(project):
+    project.write("docs/guide.md", "text")
+    for words in ["init"], ["add", "."], ["commit", "-m", "first"], ["sparse-checkout", "set", "templates"]:
+        project.git(*words)
+    project.say("up")
+    project.write("server.log", "This changes the folder around docs.")
+    assert "guide.md" not in project.say("up", "--update")
+
+
 def test_the_ignores_of_a_repository_in_the_home_folder_hide_no_source(project):
     home = project.cluster.directory.parent
     subprocess.run(["git", "init", "-q", home], check=True)

@@ -117,7 +117,7 @@ def test_what_destroys_nothing_still_ignores_unknown_members(mesh):
         ("kill 2 --for 1s --for 2s", '--for can have only one value, but you gave it "1s" and "2s"'),
         ("remove all but 3", '"but" is not a node'),
         ("kill -9 2", '"-9" is not a node'),
-        ("kill -s HUP 2", "sends SIGKILL"),
+        ("kill -s HUP -s TERM 2", "--signal"),
         ("down --timeout 10", "takes a time such as"),
         ("down -t 10", "stop.timeout"),
         ("up -d", "background"),

@@ -11,7 +11,9 @@ package final class FirstCall {
 
     package init() throws(SystemCallError) {
         var shared: UnsafeMutablePointer<linux_first_call>?
-        descriptor = FileDescriptor(owning: try systemCall("memfd_create", "a call") { linux_share_first_call(&shared) })
+        descriptor = FileDescriptor(
+            owning: try systemCall("memfd_create", "a call") { linux_share_first_call(&shared) }
+        )
         memory = shared
     }
 

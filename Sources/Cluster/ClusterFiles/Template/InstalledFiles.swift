@@ -81,21 +81,25 @@ package struct InstalledFiles: Equatable, Sendable {
 
     // MARK: Changing a folder
 
-    /// Deletes some files of a node's folder, writes others, and records both. The node must have no process.
+    /// Deletes some files of a node's folder, writes others, and records both.
     ///
     /// The record lists the new versions before the first file changes. So wherever a kill or a full disk interrupts
     /// this, the files that it has written still count as ours, and not as the node's own work.
     ///
-    /// - Parameter spared: the paths that stay, but no longer count as the template's.
+    /// - Parameters:
+    ///   - spared: the paths that stay, but no longer count as the template's.
+    ///   - isRest: whether these changes complete an interrupted copy. Otherwise that copy stays unfinished.
     package static func install(
         _ files: [NodeFile],
         deleting deleted: [String] = [],
         sparing spared: [String] = [],
+        isRest: Bool = false,
         in folder: String
     ) throws(SystemCallError) {
         var record = InstalledFiles(in: folder)
         try record.removeTemporaryFiles(in: folder)
-        record.planned = [:]
+        if isRest { record.planned = [:] }
+        let unfinished = record.planned
         for path in spared { record.files[path] = nil }
         for path in deleted { record.planned[path] = absent }
         for file in files where file.record != nil { record.planned[file.path] = file.record }
@@ -109,7 +113,7 @@ package struct InstalledFiles: Equatable, Sendable {
             try file.replace(in: folder, through: temporaryName)
             record.insert(file)
         }
-        record.planned = [:]
+        record.planned = unfinished
         try record.write(in: folder)
     }
 

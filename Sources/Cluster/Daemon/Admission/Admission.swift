@@ -145,8 +145,10 @@ package struct Admission<Candidate: AdmissionCandidate> {
             if isDue { return (.readyOfRole, role[0], role) }
         }
         guard hasMembers else {
-            return failed.isEmpty && nodes.allSatisfy(\.isReadyOrDone)
-                ? (.ready, nodes.first { !$0.wanted.isJob } ?? first, nodes) : nil
+            let isComplete =
+                nodes.contains(where: \.isReadyOrDone) && nodes.allSatisfy { $0.isReadyOrDone || isLeftOut($0) }
+            guard failed.isEmpty, isComplete else { return nil }
+            return (.ready, nodes.first { !$0.wanted.isJob } ?? first, nodes.filter { !awaitsHookOfRole($0) })
         }
         // The hooks `adding` and `added` usually talk to the existing members, so they run only after those members have
         // started. One case would deadlock: a member waits for a job, that job waits for a new store, and the store
@@ -171,6 +173,11 @@ package struct Admission<Candidate: AdmissionCandidate> {
         return new.first { holdsBack($0) && $0.state == .starting && awaited(by: $0).isEmpty }.map {
             (.adding, $0, [$0])
         }
+    }
+
+    /// Whether the others become members without waiting for a node, because `up` with roles has not started it.
+    private func isLeftOut(_ node: Candidate) -> Bool {
+        node.state == .stopped && !node.hasRun && node.wanted.hooks.commands[.ready] == nil
     }
 
     private func isComing(_ node: Candidate) -> Bool {

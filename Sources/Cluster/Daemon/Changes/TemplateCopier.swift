@@ -16,13 +16,14 @@ struct TemplateCopier {
     func copy(for updates: [(node: Node, update: ChangePlan.Update)], from latest: LoadedConfiguration) throws(APIError)
     {
         if updates.isEmpty { return }
-        let renewed = Dictionary(
-            uniqueKeysWithValues: updates.filter(\.1.hasNewSettings).map { ($1.number, $1.diff.wanted) }
-        )
+        let members =
+            updates.contains(where: \.update.hasNewSettings) ? nodes.all.map(latest.settings(for:)) : nodes.wanted
         // All folders are compared before any is written, so that a mistake in the template changes nothing.
-        let members = nodes.all.map { renewed[$0.number] ?? $0.wanted }
         let differences = try updates.map { node, update throws(APIError) in
-            let stored = StoredNode(settings: renewed[node.number] ?? node.wanted, folder: node.folder)
+            let stored = StoredNode(
+                settings: update.hasNewSettings ? update.diff.wanted : node.wanted,
+                folder: node.folder
+            )
             let plan = update.hasNewSettings ? latest.plan : node.configuration.plan
             return try store.changedFiles(of: stored, among: members, in: plan, detail: .everything)
         }
@@ -64,7 +65,7 @@ struct TemplateCopier {
             node.recordAppliedChanges(applied)
         } catch {
             node.warn(error.message, advice: "Remove the cause, then type: supervisor up --update")
-            if node.isWanted { node.failNextStart(because: error.message) }
+            node.recordCopyFailure(error.message)
         }
     }
 
@@ -79,29 +80,29 @@ struct TemplateCopier {
     func spare(_ paths: [String], in node: Node) throws(APIError) {
         var files = FileChanges()
         files.spared = paths
-        try install(files, in: node)
+        try store.install(files, in: node.stored)
+        warn(node, ofSpared: paths)
     }
 
     private func install(_ files: FileChanges, in node: Node) throws(APIError) {
         do {
             try store.install(files, in: node.stored)
-            node.failNextStart(because: nil)
+            node.recordCopyFailure(nil)
         } catch {
-            // A node that is about to restart by itself must not run a half-finished copy.
-            if node.isWanted { node.failNextStart(because: error.message) }
+            node.recordCopyFailure(error.message)
             throw error
         }
-        warn(
-            node,
-            keeps: files.spared,
-            "you deleted \(files.spared.count == 1 ? "this file" : "these files") from the template, "
-                + "but the node has changed its own copy or may be using it"
-        )
+        warn(node, ofSpared: files.spared)
         warn(
             node,
             keeps: files.keptWithOldPeers,
             "it was changed in the node's folder, so its list of peers was not updated"
         )
+    }
+
+    private func warn(_ node: Node, ofSpared paths: [String]) {
+        let cause = "you deleted \(paths.count == 1 ? "this file" : "these files") from the template"
+        warn(node, keeps: paths, "\(cause), but the node has changed its own copy or may be using it")
     }
 
     private func warn(_ node: Node, keeps paths: [String], _ reason: String) {

@@ -13,7 +13,7 @@ struct ChangeLedger {
     var mapped = MappedFiles()
     /// The template's files that the node gets as soon as its processes have exited.
     var delayedCopy: DelayedCopy?
-    /// Why copying those files has failed. The node's next start fails with this, because the copy may be incomplete.
+    /// Why the latest copy has failed. The folder may be incomplete, so the node does not start until a copy succeeds.
     var copyFailure: Sentence?
 }
 

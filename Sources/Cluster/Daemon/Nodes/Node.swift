@@ -280,8 +280,7 @@ package final class Node {
     func recordMappedFiles(_ mapped: MappedFiles) { ledger.mapped = mapped }
     func delayCopy(_ copy: DelayedCopy) { ledger.delayedCopy = copy }
     func takeDelayedCopy() -> DelayedCopy? { ledger.delayedCopy.take() }
-    func failNextStart(because reason: Sentence?) { ledger.copyFailure = reason }
-    func takeReasonToFailStart() -> Sentence? { ledger.copyFailure.take() }
+    func recordCopyFailure(_ reason: Sentence?) { ledger.copyFailure = reason }
 
     // MARK: Settings
 

@@ -51,7 +51,7 @@ package final class StartGate {
     /// A restart that need not wait takes no timer and no turn of the loop.
     func admit(_ node: Node, _ id: SpawnID) -> Answer? {
         // The last process may have written its data only as it stopped, after the update had looked.
-        if let reason = node.takeReasonToFailStart() ?? dataLeftBehind(node) { return .refuse(reason: reason) }
+        if let reason = node.ledger.copyFailure ?? dataLeftBehind(node) { return .refuse(reason: reason) }
         if node.isWanted, mayStart(node) { return startOrSkip(node) }
         waiting.append((node, id))
         return nil

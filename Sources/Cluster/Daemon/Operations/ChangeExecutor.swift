@@ -8,7 +8,7 @@ import Supervision
 /// Has a ``ChangeRequest`` planned, and carries out the plan. It does not know which command has asked.
 struct ChangeExecutor {
     let parts: SharedParts
-    let facts: FactFinder
+    let finder: FactFinder
     let copier: TemplateCopier
     let platform: any Platform
     let gate: StartGate
@@ -20,7 +20,7 @@ struct ChangeExecutor {
 
     /// Returns the plan for a request, and the configuration from which its settings come. Nothing has changed yet.
     func plan(_ request: ChangeRequest) throws(APIError) -> (ChangePlan, LoadedConfiguration) {
-        let (facts, configuration) = try facts.gather(for: request)
+        let (facts, configuration) = try finder.gather(for: request)
         let plan = try ChangePlanner.plan(request, given: facts)
         // On Linux, this runs the checks of `Preflight`.
         if let needs = plan.needs { try platform.check(needs, in: configuration, isInUse: nodes.hasRunNodes) }
@@ -56,7 +56,7 @@ struct ChangeExecutor {
             nodes.forget(new)
             throw error
         }
-        facts.deleted.forget(new)
+        finder.deleted.forget(new)
         if new.contains(where: \.runsUsersCode) { nodes.isCreated = true }
         if parts.copy == nil { hooks.mayFindOldData = OldData.existsForHooks(in: plan.new, parts.layout) }
         for node in new {

@@ -17,7 +17,7 @@ package struct NodeRequests {
     private var activity: ClusterActivity { changes.parts.activity }
     private var waiters: Waiters { changes.parts.waiters }
     private var hooks: Hooks { changes.hooks }
-    private var executor: StepExecutor { changes.steps }
+    private var steps: StepExecutor { changes.steps }
 
     /// - Parameters:
     ///   - downtime: how long a killed node stays dead; nil to let the restart policy decide.
@@ -38,7 +38,7 @@ package struct NodeRequests {
         switch operation {
         case .start: try start(.start, accepted, updating: updating, shell: shell)
         case .restart: try start(.restart, accepted, updating: updating, shell: shell)
-        case .stop: executor.begin(.stop(.request), for: accepted)
+        case .stop: steps.begin(.stop(.request), for: accepted)
         case .kill: for node in accepted { node.kill(until: downtime.map { node.loop.now + $0 }) }
         default: for node in accepted { node.handle { $0.requested(operation, downtime: downtime, at: node.loop.now) } }
         }
@@ -56,6 +56,8 @@ package struct NodeRequests {
         if chosen.isEmpty { return }
         // In a hunt, only the story says which nodes run.
         let withEarlierRoles = action == .start && !changes.parts.isHuntCopy
+        // `start` does nothing to a running program.
+        let updating = updating && (action == .restart || chosen.contains { !$0.hasProcess })
         var request = ChangeRequest(
             action,
             chosen.map(\.wanted),
@@ -158,7 +160,7 @@ package struct NodeRequests {
     private func removeInTurn(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
         let numbers = Set(chosen.map(\.number))
         let free = Set(
-            executor.plan(.remove, for: chosen).filter { $0.awaitedExits.isDisjoint(with: numbers) }.map(\.node)
+            steps.plan(.remove, for: chosen).filter { $0.awaitedExits.isDisjoint(with: numbers) }.map(\.node)
         )
         guard let next = chosen.first(where: { free.contains($0.number) }) ?? chosen.first else { return }
         remove(next, keepingFolder: keepingFolders, isForced: isForced) { result in
@@ -187,7 +189,7 @@ package struct NodeRequests {
                 return done(.failure(APIError(.conflict, "\(problem); \(node: node.name) was not removed\n\(advice)")))
             }
             let handover = disposal.handovers.expect(node)
-            executor.begin(.remove, for: [node])
+            steps.begin(.remove, for: [node])
             answer(done) { outcomeOfRemoval(of: node, handover, keepingFolder: keepingFolder) }
         }
     }

@@ -22,7 +22,7 @@ package final class UpOperation {
     package func begin(_ request: ChangeRequest, done: @escaping (Result<NodeNames, APIError>) -> Void) {
         hasHadRequest = true
         // A node whose folder was deleted is created anew, as soon as its old process has exited.
-        let deleted = executor.facts.deleted
+        let deleted = executor.finder.deleted
         deleted.removeIfFolderIsLost(parts.nodes.all)
         guard deleted.haveAllExited else {
             return parts.waiters.once({ deleted.haveAllExited }) { self.begin(request, done: done) }

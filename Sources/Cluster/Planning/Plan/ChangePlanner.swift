@@ -16,6 +16,7 @@ package struct ChangePlanner {
     package static func plan(_ request: ChangeRequest, given facts: ClusterFacts) throws(APIError) -> ChangePlan {
         var planner = ChangePlanner(request, facts)
         try planner.requirePrograms()
+        try planner.requireNodesOfHook()
         planner.chooseNamedNodes()
         planner.chooseServers()
         planner.chooseJobs()
@@ -33,6 +34,7 @@ package struct ChangePlanner {
             request.covers($0.settings, in: facts.cluster) && facts.cluster.hasRole(of: $0.settings)
         }
         plan = ChangePlan(new: facts.new)
+        guard request.additions?.roles.isEmpty == false else { return }
         plan.newStopped = Set(facts.new.settings.filter { !request.covers($0, in: facts.cluster) }.map(\.number))
     }
 
@@ -58,6 +60,17 @@ package struct ChangePlanner {
         let advice: Sentence =
             diff.changes.contains(.setting(.command)) ? "Create that file, or correct `command`" : restart
         throw APIError(.configuration, "\(problem). \(advice)")
+    }
+
+    /// Refuses to leave out nodes that the cluster's hook `ready` would wait for, so that it would not run.
+    private func requireNodesOfHook() throws(APIError) {
+        let hasMembers = facts.nodes.contains { $0.membership == .member }
+        guard !plan.newStopped.isEmpty, facts.cluster.hooks.commands[.ready] != nil, !hasMembers else { return }
+        throw APIError(
+            .conflict,
+            "cannot start only some roles of a new cluster, because its hook `ready` waits for all nodes\n"
+                + "Type `supervisor up`, or move the hook into the role that it works on"
+        )
     }
 
     // MARK: Who starts

@@ -19,16 +19,16 @@ package struct ChangeRequest {
         case all
     }
 
-    /// The nodes that a request is about. All others stay as they are.
+    /// The nodes that a request may start or restart.
     enum Scope {
         case cluster
-        /// These nodes, and the nodes of these roles and of all roles that those come after.
-        case part(nodes: Set<Int> = [], roles: Set<String> = [])
+        /// These nodes, the nodes of these roles, and those of all roles that a role in `leadingTo` comes after.
+        case part(nodes: Set<Int> = [], roles: Set<String> = [], leadingTo: Set<String> = [])
     }
 
     var scope = Scope.cluster
     package var changes: Changes
-    /// Whether the stopped nodes in the scope start.
+    /// Whether all stopped nodes in the scope start. Otherwise only a change gives a crashed node another chance.
     var startsStoppedNodes = true
     /// The nodes that the user has named, and whether each starts or restarts. A named job runs, whatever its kind.
     var named: [Int: NodeStep.Action] = [:]
@@ -43,14 +43,20 @@ extension ChangeRequest {
     ///
     /// - Parameter nodes: the nodes that have come back; nil to start the whole cluster.
     package init(returning nodes: [NodeSettings]?, shell: [String: String]?) {
-        self.init(scope: nodes.map(Self.scope) ?? .cluster, changes: .settings, shell: shell)
+        self.init(
+            scope: nodes.map(Self.scope) ?? .cluster,
+            changes: .settings,
+            additions: AddNodes(.present),
+            shell: shell
+        )
     }
 
     /// Creates the request of `up`, of `add`, or of a save under `--watch`.
     package init(_ body: AddNodes, updating: Bool) {
         self.init(changes: updating ? .all : .settings, additions: body, shell: body.environment)
-        if !body.roles.isEmpty { scope = .part(roles: Set(body.roles)) }
+        if !body.roles.isEmpty { scope = .part(roles: Set(body.roles), leadingTo: Set(body.roles)) }
         if body.isAdd { changes = .none }
+        // A save asks for the present nodes.
         if body.isAdd || body.amount == .present { startsStoppedNodes = false }
     }
 
@@ -65,7 +71,9 @@ extension ChangeRequest {
 
     /// Returns the scope of some nodes and of all that they come after.
     private static func scope(of nodes: [NodeSettings]) -> Scope {
-        .part(nodes: Set(nodes.map(\.number)), roles: Set(nodes.flatMap(\.prerequisites)))
+        // An update may change `after`, so both the present settings and cluster.yaml count.
+        let (earlier, own) = (Set(nodes.flatMap(\.prerequisites)), Set(nodes.compactMap(\.role?.name)))
+        return .part(nodes: Set(nodes.map(\.number)), roles: earlier, leadingTo: own)
     }
 
     package var needsClusterFile: Bool { changes != .none || additions != nil }
@@ -74,10 +82,10 @@ extension ChangeRequest {
     var restartsOutOfDateNodes: Bool { changes == .all && named.isEmpty }
 
     func covers(_ node: NodeSettings, in cluster: ClusterPlan) -> Bool {
-        guard case .part(let nodes, let roles) = scope else { return true }
+        guard case .part(let nodes, let roles, let later) = scope else { return true }
         if nodes.contains(node.number) { return true }
         guard let role = node.role?.name else { return false }
-        return roles.contains { $0 == role || cluster.role(named: $0)?.prerequisites.contains(role) == true }
+        return roles.contains(role) || later.contains { cluster.role(named: $0)?.prerequisites.contains(role) == true }
     }
 
     /// Returns whether the request may give a node a new process.

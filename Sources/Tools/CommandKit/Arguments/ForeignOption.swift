@@ -88,12 +88,6 @@ package struct ForeignOption: Sendable {
             after: ["down", "stop", "restart"],
             "to change how long a node may take to stop, set stop.timeout in cluster.yaml"
         ),
-        .init(
-            ["-s", "--signal"],
-            after: ["kill"],
-            "`kill` always sends SIGKILL. To end a node with another signal, "
-                + "set the key `stop.signal` in cluster.yaml, and use the command `stop`"
-        ),
         .init(["-a", "--all"], after: ["status"], "leave it out: stopped nodes are listed, too"),
         .init(
             ["-a", "--all"],

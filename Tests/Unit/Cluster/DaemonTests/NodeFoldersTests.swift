@@ -117,6 +117,24 @@ import Testing
         }
     }
 
+    @Test func aCopyStaysUnfinishedUntilItsRestIsInstalled() throws {
+        try withNode { folders, _ in
+            let path = folders.layout.nodePath("node-1")
+            let file = { (name: String) in
+                let mark = Fingerprint(of: Array(name.utf8))
+                return NodeFile(path: name, contents: Array(name.utf8), record: .init(source: mark, content: mark))
+            }
+            // `.env` is a file, so nothing can be written below it.
+            #expect(throws: SystemCallError.self) { try InstalledFiles.install([file("a"), file(".env/b")], in: path) }
+            #expect(try InstalledFiles(in: path).mayReplace("a", in: path))
+            try InstalledFiles.install([file("c")], in: path)
+            #expect(InstalledFiles(in: path).isUnfinished)
+            try InstalledFiles.install([], isRest: true, in: path)
+            #expect(!InstalledFiles(in: path).isUnfinished)
+            #expect(Set(InstalledFiles(in: path).files.keys) == ["a", "c"])
+        }
+    }
+
     @Test func aFileBehindALinkIsNotReplaced() throws {
         try withNode { folders, _ in
             let path = folders.layout.nodePath("node-1")

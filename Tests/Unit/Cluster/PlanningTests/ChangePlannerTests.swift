@@ -90,6 +90,20 @@ import Testing
         )
     }
 
+    @Test func theHookOfANewClusterNeedsAllRoles() throws {
+        let hooked = shop + "\nhooks: {ready: [join]}"
+        #expect(throws: APIError.self) { try DescribedCluster(hooked).plan("up web") }
+        #expect(try DescribedCluster(hooked).plan("up web mail").started == [1, 2, 3, 4])
+        #expect(try DescribedCluster(hooked, [.stopped]).plan("up db").started == [1])
+    }
+
+    @Test func anUpdateAlsoStartsARoleThatWasJustAddedToAfter() throws {
+        let edited = "roles: {db: {}, web: {after: db}}"
+        let cluster = try DescribedCluster("roles: {db: {}, web: {}}", [.stopped, .stopped], edited: edited)
+        #expect(try cluster.plan("start 2 --update").started == [1, 2])
+        #expect(try cluster.plan("start 2").started == [2])
+    }
+
     @Test func anUpdateOfSomeRolesRestartsNoOther() throws {
         var cluster = try DescribedCluster(shop, [.ready, .ready, .ready, .ready])
         for number in 1...4 { cluster.changes[number] = edit }

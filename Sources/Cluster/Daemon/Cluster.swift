@@ -264,6 +264,8 @@ package final class Cluster {
         case .added:
             if node.wanted.awaitsID, let id = store.id(of: node.wanted) { node.identify(as: id) }
             handle(.settingsChanged(from: node.settings), of: node)
+            // A node that has failed under an earlier daemon has no event that would tell the mesh.
+            if node.state == .failed { parts.mesh.change { $0.update(node.name, state: .failed) } }
             faults.admit(node)
         case .removed:
             parts.mesh.change { $0.remove(node.name) }

@@ -22,7 +22,6 @@ SLOW_FILES = {
     "test_hunt.py",
     "test_verdicts.py",
     "test_lesson.py",
-    "test_glomers_guide.py",
     "test_layout_and_projector.py",
     "test_races.py",
     "test_same_calls.py",

@@ -11,6 +11,7 @@ GUIDE = REPOSITORY / "docs/guide/glomers.md"
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.long
 def test_the_bug_is_found_understood_and_mended(cluster, type_command):
     mend = re.search(r"above the line `(.*?)`\n\n```python\n(.*?)```", GUIDE.read_text(), re.DOTALL)
     node, failed = cluster.directory / "node.py", None

@@ -128,6 +128,7 @@ def test_a_held_call_is_told_although_its_fault_never_began(steps):
     assert re.fullmatch(r"the disk holds node-1's call to rename compact-\w+\.new, for up to 4.* s", story["steps"][1])
 
 
+@pytest.mark.long
 def test_the_next_hunt_goes_on_unless_something_has_changed(steps):
     store = steps()
     (store.folder / "plugins").mkdir()
@@ -165,6 +166,7 @@ def test_a_known_finding_is_named_and_hides_no_other(steps):
     assert {name: result for name, (result, _) in store.junit().items()} == {"hunt/1.story": "skipped", "hunt/2.story": "failure"}
 
 
+@pytest.mark.long
 def test_a_known_finding_hides_no_bug_at_a_later_call(steps):
     store = steps("compact", "aside", more="known: [hunt/1.story]\n")
     store.story(*AT_COMPACT, nodes=1)
@@ -181,6 +183,7 @@ def panicking(steps, few, many, never="panic"):
 
 
 @pytest.mark.parametrize(("few", "many", "never"), [("empty", "full", "panic"), ("E1", "E2", r"[panic, {alike: '(F)|E\d+'}]")])
+@pytest.mark.long
 def test_a_new_finding_is_not_shrunk_into_a_known_one(steps, few, many, never):
     [story] = panicking(steps, few, many, never).report(*HUNT, code=BROKEN)["stories"]
     assert story["steps"][-1].endswith(f"panic {many}")

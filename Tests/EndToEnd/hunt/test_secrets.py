@@ -105,12 +105,14 @@ def test_a_finding_has_none_and_is_found_again(forgetful):
     assert settings.read_bytes() == b"\0\xff" + b"*" * len(PASSWORD) + b"\0"
 
 
+@pytest.mark.long
 def test_a_search_prints_and_saves_none(forgetful):
     result = forgetful.run("hunt", "--faults", "kill", "--clusters", 1, "--seconds", 10, "--json", code=BROKEN)
     assert json.loads(result.stdout)["broken"]
     assert CORE not in result.stdout + result.stderr and leaks(forgetful.folder / "hunt") == []
 
 
+@pytest.mark.long
 def test_a_story_refers_to_a_secret_in_the_old_command(forgetful):
     forgetful.environment["DB_PASSWORD"] = f"pw{CORE}"
     old = f"{sys.executable} ../app.py pw{CORE} old"

@@ -35,10 +35,11 @@ def test_the_heir_has_everything_when_remove_returns(lagging, options):
     assert kept_pools(lagging) == []
 
 
-def test_every_node_is_replaced_fifty_times_under_steady_writes(mesh):
+@pytest.mark.parametrize("rounds", [5, pytest.param(50, marks=pytest.mark.long)])
+def test_every_node_is_replaced_under_steady_writes(mesh, rounds):
     members = [1, 2, 3]
     with steady_writes(mesh, [1, 2, 3, 4]) as acknowledged:
-        for _ in range(50 * 3):
+        for _ in range(rounds * 3):
             mesh.do("add")
             members += {1, 2, 3, 4} - set(members)
             mesh.do("remove", members.pop(0))

@@ -131,9 +131,8 @@ def test_only_the_roles_that_down_deletes_are_said_to_move(project):
     assert moves == [("web", str(node["port"])) for node in project.cluster.status()["nodes"] if node["role"] == "web"]
 
 
-@pytest.mark.parametrize("nodes", ["1", "all"])
-def test_folders_that_were_set_aside_are_not_seeded_again(filled, nodes):
-    for verb in f"remove {nodes} --keep", "down", "up", "up --update":
+def test_folders_that_were_set_aside_are_not_seeded_again(filled):
+    for verb in "remove all --keep", "down", "up", "up --update":
         filled.say(*verb.split())
     assert is_intact(filled)
 

@@ -1,4 +1,7 @@
-"""`job: once` runs only in the `up` that creates the cluster, and `job: always` at every `up`. changes/test_week.py searches for further cases."""
+"""`job: once` runs only in the `up` that creates the cluster, and `job: always` at every `up`. changes/test_week.py searches for further cases.
+
+JobRulesTests has the table of which command runs which job.
+"""
 
 import contextlib
 import re
@@ -116,7 +119,7 @@ def test_an_up_that_has_made_no_nodes_has_not_created_the_cluster(shop):
     shop.fill()
 
 
-@pytest.mark.parametrize("verbs", [["up"], ["up --update"], ["start all"], ["down", "up"]], ids=str)
+@pytest.mark.parametrize("verbs", [["start all"], ["down", "up"]], ids=str)
 def test_a_failed_seed_and_the_later_roles_wait_until_it_is_named(shop, verbs):
     shop.failure.touch()
     shop.say("up", code=6)
@@ -363,13 +366,10 @@ def test_jobs_wait_for_a_new_store_that_needs_the_hook_adding(shop):
     ("verb", "runs"),
     [
         ("up", ["migrate"]),
-        ("up --update", ["migrate"]),
         ("restart web --update", ["migrate", "web"]),
         ("restart web --update --rolling", ["migrate", "web"]),
-        ("restart web", ["web"]),
         ("restart db --update", []),
         ("start web --update", []),
-        ("add web", ["web"]),
     ],
 )
 def test_when_a_migration_runs(shop, verb, runs):

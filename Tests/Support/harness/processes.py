@@ -18,14 +18,15 @@ LANES = 5
 _thousands = itertools.count(random.randrange(10))
 
 
-def _links(process: Path) -> list[str]:
+def _links(process: str) -> list[str]:
     """The paths that a process holds: working directory, open files, arguments. Empty when it is gone."""
     found = []
     try:
-        found.append(os.readlink(process / "cwd"))
-        found += (process / "cmdline").read_bytes().decode(errors="replace").split("\0")
-        for descriptor in (process / "fd").iterdir():
-            found.append(os.readlink(descriptor))
+        found.append(os.readlink(f"{process}/cwd"))
+        with open(f"{process}/cmdline", "rb", buffering=0) as arguments:
+            found += arguments.read().decode(errors="replace").split("\0")
+        for descriptor in os.listdir(f"{process}/fd"):
+            found.append(os.readlink(f"{process}/fd/{descriptor}"))
     except OSError:
         pass
     return found
@@ -42,11 +43,13 @@ def processes_of(directory: Path) -> list[int]:
     """The ids of all processes that work in `directory`, hold a file of it open, or name it as an argument."""
     root = str(directory)
     found = []
-    for process in Path("/proc").iterdir():
-        if not process.name.isdigit() or int(process.name) == os.getpid() or _is_zombie(process):
+    # Every test ends with this search, so it avoids pathlib, and reads the state only of the processes that match.
+    for pid in os.listdir("/proc"):
+        if not pid.isdigit() or int(pid) == os.getpid():
             continue
-        if any(path == root or path.startswith(root + "/") for path in _links(process)):
-            found.append(int(process.name))
+        is_inside = any(path == root or path.startswith(root + "/") for path in _links(f"/proc/{pid}"))
+        if is_inside and not _is_zombie(Path("/proc", pid)):
+            found.append(int(pid))
     return found
 
 

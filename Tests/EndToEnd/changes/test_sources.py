@@ -37,12 +37,12 @@ def test_a_tracked_file_is_a_source_whatever_its_name_and_the_ignores(project):
 
 
 def test_a_file_that_a_sparse_checkout_leaves_out_is_not_deleted(project):
-    project.write("docs/guide.md", "text")
+    project.write("notes/todo.txt", "text")
     for words in ["init"], ["add", "."], ["commit", "-m", "first"], ["sparse-checkout", "set", "templates"]:
         project.git(*words)
     project.say("up")
-    project.write("server.log", "This changes the folder around docs.")
-    assert "guide.md" not in project.say("up", "--update")
+    project.write("server.log", "This changes the folder around notes.")
+    assert "todo.txt" not in project.say("up", "--update")
 
 
 def test_the_ignores_of_a_repository_in_the_home_folder_hide_no_source(project):

@@ -56,13 +56,13 @@ def test_start_brings_up_what_a_role_comes_after(parts):
 
 
 def test_the_hooks_of_roles_run_although_others_are_left_out(parts):
-    hooks = {name: {"hooks": {"ready": f"echo {name} >> ../hooks", "removed": "echo removed >> ../hooks"}} for name in ("web", "mail")}
-    parts.configure(roles={name: role | hooks.get(name, {}) for name, role in parts.settings["roles"].items()})
+    hooks = {"hooks": {"ready": "touch hooked", "removed": "touch ../removed"}}
+    parts.configure(roles={name: role | hooks for name, role in parts.settings["roles"].items()})
     parts.say("up", "web")
     parts.say("remove", 3)
     parts.say("start", "mail")
     parts.say("wait")
-    assert parts.path("hooks").read_text().split() == ["web", "removed", "mail"]
+    assert [parts.path(name).exists() for name in ("node-2/hooked", "removed", "node-4/hooked")] == [True] * 3
 
 
 def test_the_control_api_starts_roles(parts):

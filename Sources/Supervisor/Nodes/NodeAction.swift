@@ -138,9 +138,10 @@ struct NodeAction: Sendable {
         throws(Failure) -> [String]
     {
         let isAtRest = { (node: NodeStatus) in [.created, .stopped, .failed].contains(node.state) }
-        let resting = before.nodes.filter { $0.role != nil && isAtRest($0) && !names.contains($0.name) }.map(\.name)
-        return resting.isEmpty
-            ? [] : try client.status().nodes.filter { !isAtRest($0) }.map(\.name).filter(resting.contains)
+        let resting = before.nodes.filter { $0.role != nil && isAtRest($0) && !$0.isDone && !names.contains($0.name) }
+        if resting.isEmpty { return [] }
+        let started = try client.status().nodes.filter { !isAtRest($0) || $0.isDone && $0.jobKind == .always }
+        return started.map(\.name).filter(resting.map(\.name).contains)
     }
 
     /// Returns when the daemon has carried out the requests. A restarted node, for instance, has a new process then, but need

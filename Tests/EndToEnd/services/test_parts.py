@@ -55,6 +55,12 @@ def test_start_brings_up_what_a_role_comes_after(parts):
     assert parts.path("starts").read_text().split() == ["db", "web", "web"]
 
 
+def test_start_names_the_job_that_it_has_run(parts):
+    parts.configure(roles={"db": server("db"), "migrate": {"job": "always", "command": "true"}, "web": server("web", after="migrate")})
+    parts.say("up", "db")
+    assert json.loads(parts.cluster.do("start", "web", "--json"))["nodes"] == ["node-2", "node-3"]
+
+
 def test_the_hooks_of_roles_run_although_others_are_left_out(parts):
     hooks = {"hooks": {"ready": "touch hooked", "removed": "touch ../removed"}}
     parts.configure(roles={name: role | hooks for name, role in parts.settings["roles"].items()})

@@ -20,7 +20,10 @@ struct FactFinder {
     /// - Throws: if cluster.yaml or a template has an error, or if the daemon cannot apply it.
     func gather(for request: ChangeRequest) throws(APIError) -> (ClusterFacts, LoadedConfiguration) {
         var facts = ClusterFacts(applied.current.plan, applied: applied.current.plan)
-        facts.nodes = nodes.all.map(describe)
+        // `restart all` sends a request for each node, so looking at all nodes each time would take their number squared.
+        let isLocal = request.named.count == 1 && !request.needsClusterFile
+        let plan = facts.cluster
+        facts.nodes = nodes.all.filter { !isLocal || request.covers($0.wanted, in: plan) }.map(describe)
         var latest = applied.current
         var problem: APIError?
         if request.needsClusterFile {
@@ -68,8 +71,10 @@ struct FactFinder {
         return facts
     }
 
-    private func changeable(in facts: ClusterFacts) -> [Node] {
-        zip(nodes.all, facts.nodes).filter(\.1.isChangeable).map(\.0)
+    private func changeable(in facts: ClusterFacts) -> [Node] { nodes(in: facts, where: \.isChangeable) }
+
+    private func nodes(in facts: ClusterFacts, where isChosen: (ExistingNode) -> Bool) -> [Node] {
+        facts.nodes.filter(isChosen).compactMap { nodes[number: $0.number] }
     }
 
     /// Reads cluster.yaml, and notes its settings for the nodes that the request may change.
@@ -82,7 +87,7 @@ struct FactFinder {
         for (index, node) in facts.nodes.enumerated() where request.changes != .none {
             guard request.mayStart(node, in: latest.plan) else { continue }
             read.nodes[index].isChangeable = true
-            read.nodes[index].settings = latest.settings(for: nodes.all[index])
+            read.nodes[index].settings = latest.settings(after: node.settings)
         }
         try reader.checkCanApply(latest, to: changeable(in: read))
         // `keep_data` takes effect as soon as it is in the file, even if this request is refused later.
@@ -100,7 +105,7 @@ struct FactFinder {
         if request.changes == .all {
             finder.platform.observeFiles(of: chosen)
             if latest !== applied.current {
-                chosen += zip(nodes.all, facts.nodes).filter { !$1.isChangeable && $1.state != .paused }.map(\.0)
+                chosen += nodes(in: facts) { !$0.isChangeable && $0.state != .paused }
             }
         }
         // When a role gets its first nodes, the lists of its peers stop being empty. The comparison has to include these
@@ -113,20 +118,13 @@ struct FactFinder {
 
     /// Compares the folders of the nodes that may start with the settings that they have.
     private func compareFolders(for request: ChangeRequest, _ facts: ClusterFacts) throws(APIError) -> [NodeDiff] {
-        let starting = zip(nodes.all, facts.nodes).filter {
-            !$1.isChangeable && request.mayStart($1, in: facts.cluster)
-        }
+        lazy var members = nodes.wanted
         var diffs: [NodeDiff] = []
-        for (node, _) in starting {
+        for node in nodes(in: facts, where: { !$0.isChangeable && request.mayStart($0, in: facts.cluster) }) {
             do throws(APIError) {
                 try store.reloadTemplate(node.wanted.template, for: .edits)
                 let plan = node.configuration.plan
-                let folder = try store.changedFiles(
-                    of: node.stored,
-                    among: facts.new.all,
-                    in: plan,
-                    detail: .everything
-                )
+                let folder = try store.changedFiles(of: node.stored, among: members, in: plan, detail: .everything)
                 diffs.append(NodeDiff(wanted: node.wanted, folder: folder))
             } catch {
                 // Only a clone of the user's node-1 cannot start without the template.

@@ -16,7 +16,7 @@ struct TemplateCopier {
     func copy(for updates: [(node: Node, update: ChangePlan.Update)], from latest: LoadedConfiguration) throws(APIError)
     {
         if updates.isEmpty { return }
-        let members =
+        lazy var members =
             updates.contains(where: \.update.hasNewSettings) ? nodes.all.map(latest.settings(for:)) : nodes.wanted
         // All folders are compared before any is written, so that a mistake in the template changes nothing.
         let differences = try updates.map { node, update throws(APIError) in

@@ -31,7 +31,7 @@ package struct ChangeRequest {
     /// Whether all stopped nodes in the scope start. Otherwise only a change gives a crashed node another chance.
     var startsStoppedNodes = true
     /// The nodes that the user has named, and whether each starts or restarts. A named job runs, whatever its kind.
-    var named: [Int: NodeStep.Action] = [:]
+    package var named: [Int: NodeStep.Action] = [:]
     /// The nodes to create; nil for none.
     package var additions: AddNodes?
     /// The variables of the user's shell; nil for those that the cluster has.
@@ -81,7 +81,7 @@ extension ChangeRequest {
     /// Whether a running node restarts because it is out of date. A request that names nodes restarts no others.
     var restartsOutOfDateNodes: Bool { changes == .all && named.isEmpty }
 
-    func covers(_ node: NodeSettings, in cluster: ClusterPlan) -> Bool {
+    package func covers(_ node: NodeSettings, in cluster: ClusterPlan) -> Bool {
         guard case .part(let nodes, let roles, let later) = scope else { return true }
         if nodes.contains(node.number) { return true }
         guard let role = node.role?.name else { return false }

@@ -13,7 +13,7 @@ package struct ClusterFacts {
     /// The absolute paths of the cluster's directory and of cluster.yaml, for messages.
     package var directory = "."
     package var configFile = "cluster.yaml"
-    /// Ordered by number.
+    /// Ordered by number. For a plain `start` or `restart` of one node, only the nodes in the request's scope.
     package var nodes: [ExistingNode] = []
     package var folders = FolderSurvey()
     /// The nodes whose folders were deleted, and that a bare `up` makes again.
@@ -72,7 +72,7 @@ package struct ExistingNode {
         self.activity = activity
     }
 
-    var number: Int { settings.number }
+    package var number: Int { settings.number }
 }
 
 extension ExistingNode: AdvisedNode {

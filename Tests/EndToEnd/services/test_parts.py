@@ -61,6 +61,20 @@ def test_start_names_the_job_that_it_has_run(parts):
     assert json.loads(parts.cluster.do("start", "web", "--json"))["nodes"] == ["node-2", "node-3"]
 
 
+def test_start_does_not_run_a_job_that_cluster_yaml_has_changed_to_once(parts):
+    roles = {"db": server("db"), "seed": {"job": "always", "command": "touch ../seeded"}, "web": server("web", after="seed")}
+    parts.configure(roles=roles)
+    parts.say("up", "db")
+    roles["seed"]["job"] = "once"
+    parts.configure(roles=roles)
+    parts.say("start", "web")
+    assert states(parts) == ["ready", "stopped", "ready"]
+    parts.say("up")
+    assert not parts.path("seeded").exists()
+    parts.say("start", "seed")
+    assert parts.path("seeded").exists()
+
+
 def test_the_hooks_of_roles_run_although_others_are_left_out(parts):
     hooks = {"hooks": {"ready": "touch hooked", "removed": "touch ../removed"}}
     parts.configure(roles={name: role | hooks for name, role in parts.settings["roles"].items()})

@@ -37,6 +37,7 @@ struct FactFinder {
             }
             try FolderData(layout: layout).check(latest, for: changeable(in: facts), among: nodes.all)
         }
+        try noteOnceJobs(in: &facts, for: request, latest)
 
         if request.additions != nil {
             facts.folders = try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan)
@@ -94,6 +95,21 @@ struct FactFinder {
         for node in nodes.all { node.updateKeepDataMark(from: latest) }
         facts = read
         return latest
+    }
+
+    /// Finds the jobs that the user has changed to `job: once`. That edit protects data, so even a request that applies
+    /// no settings has to respect it.
+    private func noteOnceJobs(in facts: inout ClusterFacts, for request: ChangeRequest, _ latest: LoadedConfiguration)
+        throws(APIError)
+    {
+        let jobs = facts.nodes.enumerated().filter { _, node in
+            node.jobKind == .always && request.named[node.number] == nil && request.mayRun(node, in: facts.cluster)
+        }
+        if jobs.isEmpty { return }
+        let file = request.needsClusterFile ? latest : try reader.read()
+        for (index, job) in jobs {
+            facts.nodes[index].isOnceInFile = file.settings(after: job.settings).job == .once
+        }
     }
 
     /// Compares the changeable nodes with the user's files. An update compares the others too if cluster.yaml has

@@ -88,6 +88,13 @@ extension ChangeRequest {
         return roles.contains(role) || later.contains { cluster.role(named: $0)?.prerequisites.contains(role) == true }
     }
 
+    /// Returns whether the request may run a job that the user has not named.
+    package func mayRun(_ job: ExistingNode, in cluster: ClusterPlan) -> Bool {
+        // `start web` needs only the jobs that `web` would otherwise wait for.
+        if !named.isEmpty, job.isDone || job.hasProcess { return false }
+        return covers(job.settings, in: cluster)
+    }
+
     /// Returns whether the request may give a node a new process.
     package func mayStart(_ node: ExistingNode, in cluster: ClusterPlan) -> Bool {
         if let action = named[node.number] { return action == .restart || !node.hasProcess }

@@ -51,6 +51,8 @@ package struct ExistingNode {
     /// Whether an earlier update has promised it all of the template's changes, and it is still stopping.
     package var awaitsAllFiles = false
     package var keepsData = false
+    /// Whether cluster.yaml has `job: once` for the node, even if ``settings`` still has `job: always`.
+    package var isOnceInFile = false
     /// Whether its program has finished by itself, so that no request has stopped it.
     package var hasFinished = false
     /// Whether it is a job that has succeeded.

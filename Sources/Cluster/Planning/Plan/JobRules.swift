@@ -46,10 +46,9 @@ struct JobRules {
     ///
     /// - Parameter starting: the nodes that the request is known to start or restart.
     func decision(on job: ExistingNode, with changes: [Change], starting: [NodeSettings]) -> Decision {
-        // `start web` needs only the jobs that `web` would otherwise wait for.
-        if !request.named.isEmpty, job.isDone || job.hasProcess { return .leaveAlone }
+        guard request.mayRun(job, in: facts.cluster) else { return .leaveAlone }
         if job.settings.runsOnRequest || job.state == .paused { return .leaveAlone }
-        if job.settings.job == .always {
+        if job.settings.job == .always, !job.isOnceInFile {
             return reason(toRunAlways: job, changes, starting).map(Decision.run) ?? .leaveAlone
         }
         guard [.created, .stopped, .failed].contains(job.state) else { return .leaveAlone }

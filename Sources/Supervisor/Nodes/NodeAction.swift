@@ -141,7 +141,7 @@ struct NodeAction: Sendable {
         let resting = before.nodes.filter { $0.role != nil && isAtRest($0) && !$0.isDone && !names.contains($0.name) }
         if resting.isEmpty { return [] }
         let started = try client.status().nodes.filter { !isAtRest($0) || $0.isDone && $0.jobKind == .always }
-        return started.map(\.name).filter(resting.map(\.name).contains)
+        return started.map(\.name).filter(Set(resting.map(\.name)).contains)
     }
 
     /// Returns when the daemon has carried out the requests. A restarted node, for instance, has a new process then, but need

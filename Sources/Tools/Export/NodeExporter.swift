@@ -188,7 +188,7 @@ struct NodeExporter {
     private func withExportedFolder(in text: String, of node: NodeSettings) -> String {
         guard text.contains("{{name}}") else { return text }
         let start = File.absolutePath(of: node.workingDirectory, in: files.directory)
-        let way = File.relativePath(to: "\(files.directory)/{{name}}", from: start)
+        let way = "\(files.directory)/{{name}}".relative(to: start)
         let paths = node.runsInOwnFolder ? ["../{{name}}", "../../{{name}}", way] : ["./\(way)", way]
         let isBoundary = { (character: Character) in character.isWhitespace || "=,;:'\"".contains(character) }
         var result = ""

@@ -45,7 +45,7 @@ struct DraftInput {
     }
 
     /// Returns a path as cluster.yaml names it.
-    func rebased(_ path: String) -> String { File.relativePath(to: path, from: clusterDirectory) }
+    func rebased(_ path: String) -> String { path.relative(to: clusterDirectory) }
 
     /// Returns the part of a path that follows a folder which contains it, or `.` for the folder itself.
     static func relativePath(below folder: String, of path: String) -> String {

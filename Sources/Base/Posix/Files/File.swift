@@ -200,15 +200,6 @@ extension File {
         normalised(path.hasPrefix("/") ? path : "\(folder)/\(path)")
     }
 
-    /// Returns the way from a folder to a path, or the path itself if the two have only the root in common.
-    package static func relativePath(to path: String, from folder: String) -> String {
-        let (target, start) = (path.split(separator: "/"), folder.split(separator: "/"))
-        let common = zip(target, start).prefix { $0 == $1 }.count
-        if common == 0 { return path }
-        let parts = [Substring](repeating: "..", count: start.count - common) + target[common...]
-        return parts.isEmpty ? "." : parts.joined(separator: "/")
-    }
-
     /// Splits a path into its folder and the name in it.
     package static func split(_ path: String) -> (folder: String, name: String) {
         guard let slash = path.lastIndex(of: "/") else { return (".", path) }

@@ -88,17 +88,17 @@ package struct InstalledFiles: Equatable, Sendable {
     ///
     /// - Parameters:
     ///   - spared: the paths that stay, but no longer count as the template's.
-    ///   - isRest: whether these changes complete an interrupted copy. Otherwise that copy stays unfinished.
+    ///   - completesCopy: whether these changes complete an interrupted copy. Otherwise that copy stays unfinished.
     package static func install(
         _ files: [NodeFile],
         deleting deleted: [String] = [],
         sparing spared: [String] = [],
-        isRest: Bool = false,
+        completesCopy: Bool = false,
         in folder: String
     ) throws(SystemCallError) {
         var record = InstalledFiles(in: folder)
         try record.removeTemporaryFiles(in: folder)
-        if isRest { record.planned = [:] }
+        if completesCopy { record.planned = [:] }
         let unfinished = record.planned
         for path in spared { record.files[path] = nil }
         for path in deleted { record.planned[path] = absent }

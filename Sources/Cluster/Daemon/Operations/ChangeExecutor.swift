@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ControlAPI
 import NodeDisk
@@ -37,7 +38,9 @@ struct ChangeExecutor {
         steps.begin(plan.steps)
         // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
         // that those roles still wait for the jobs that do run.
-        for job in nodes.all where plan.skips(job.number) && !job.isDone { job.skip() }
+        for number in plan.heldJobs.keys.sorted() where plan.skips(number) {
+            if let job = nodes[number: number], !job.isDone { job.skip() }
+        }
         return notes
     }
 
@@ -80,8 +83,8 @@ struct ChangeExecutor {
             nodes[number: update.number].map { (node: $0, update: update) }
         }
         try copier.copy(for: updates, from: configuration)
-        for node in nodes.all {
-            if let paths = plan.sparedFiles[node.number] { try copier.spare(paths, in: node) }
+        for (number, paths) in plan.sparedFiles.sorted(on: \.key) {
+            if let node = nodes[number: number] { try copier.spare(paths, in: node) }
         }
         let renewed = updates.filter(\.update.hasNewSettings)
         gate.awaitMoves(of: renewed.filter { $1.diff.wanted.leavesPorts(of: $0.settings) }.map(\.node))

@@ -68,8 +68,8 @@ package struct NodeRequests {
         let (plan, configuration) = try changes.plan(request)
         try changes.carryOut(plan, from: configuration)
         // The answer is a node's status, which has no room for notes.
-        for job in nodes.all {
-            guard let obstacle = plan.heldJobs[job.number] else { continue }
+        for (number, obstacle) in plan.heldJobs.sorted(on: \.key) {
+            guard let job = nodes[number: number] else { continue }
             changes.parts.events.record(.warning, node: job.name, message: obstacle.announcement(of: job))
         }
     }

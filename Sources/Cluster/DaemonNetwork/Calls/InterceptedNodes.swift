@@ -47,8 +47,12 @@ final class InterceptedNodes {
         report = connector.report
     }
 
-    /// Nil if the memory cannot be had. Only a kill at one instant needs it.
-    private(set) lazy var firstCall = try? FirstCall()
+    /// Nil if the shared memory could not be allocated. Nodes still run, because only crash recovery needs that memory.
+    private(set) lazy var firstCall: FirstCall? = {
+        var call: FirstCall?
+        DaemonLog.noting { call = try FirstCall() }
+        return call
+    }()
 
     var all: [NodeCalls] { Array(calls.values) }
 

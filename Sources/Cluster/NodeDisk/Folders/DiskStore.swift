@@ -183,7 +183,7 @@ package final class DiskStore: NodeStore {
                 changes.written,
                 deleting: changes.deleted,
                 sparing: changes.spared,
-                isRest: changes.isUnfinished,
+                completesCopy: changes.isUnfinished,
                 in: layout.nodePath(node.name)
             )
         }

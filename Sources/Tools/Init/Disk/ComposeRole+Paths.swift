@@ -47,7 +47,7 @@ extension ComposeRole {
 
     /// Returns the path by which the program reaches a place from its working directory.
     func pathForProgram(_ place: ContainerDisk.Place) -> String {
-        let path = File.relativePath(to: absolutePath(of: place), from: absolutePath(of: directory))
+        let path = absolutePath(of: place).relative(to: absolutePath(of: directory))
         return path.hasPrefix("/") || path == "." || path == ".." || path.hasPrefix("../") ? path : "./\(path)"
     }
 

@@ -129,7 +129,7 @@ import Testing
             #expect(try InstalledFiles(in: path).mayReplace("a", in: path))
             try InstalledFiles.install([file("c")], in: path)
             #expect(InstalledFiles(in: path).isUnfinished)
-            try InstalledFiles.install([], isRest: true, in: path)
+            try InstalledFiles.install([], completesCopy: true, in: path)
             #expect(!InstalledFiles(in: path).isUnfinished)
             #expect(Set(InstalledFiles(in: path).files.keys) == ["a", "c"])
         }

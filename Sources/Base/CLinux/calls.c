@@ -46,7 +46,7 @@ void linux_hasten_answers(int intercepted) {
 int linux_share_first_call(struct linux_first_call **shared) {
     int descriptor = memfd_create("first call", MFD_CLOEXEC);
     if (descriptor < 0) return -1;
-    // A write that fails is easier to report than the SIGBUS of a page that cannot be had.
+    // Allocate the page now. A failed write can be reported, but a failed page fault would raise SIGBUS.
     static const struct linux_first_call empty;
     if (write(descriptor, &empty, sizeof empty) == sizeof empty) {
         *shared = mmap(NULL, sizeof empty, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);

@@ -92,7 +92,7 @@ package struct APIQuery: Equatable, Sendable {
                 "For how many seconds the node has no process; then it is restarted."
             }
             fields.parameter("signal", &signal, .signal) {
-                "A signal for the node's main process, such as HUP or 1. It takes the place of the kill, and is no fault."
+                "A signal for the node's main process, such as HUP or 1. It is sent instead of SIGKILL, and is not a fault."
             }
         case .removeNode:
             fields.parameter("keep", &keepsFolders, .flag) { "Whether the folder stays." }
@@ -117,7 +117,7 @@ package struct APIQuery: Equatable, Sendable {
             }
         case .compare:
             fields.parameter("exact", &isExact, .flag) {
-                "Whether variables that the body lacks count as unset, as they do in an update."
+                "Whether to compare as an update does, where the PATH in the body replaces the saved PATH."
             }
             fields.parameter("nodes", &comparesNodes, .flag) { "Whether to compare the nodes, or only the settings." }
             fields.parameter("lists", &findsPeerLists, .flag) { "Whether to find the files that list earlier members." }
@@ -180,13 +180,13 @@ package struct APIQuery: Equatable, Sendable {
             fields.parameter("lines", &lines, .countOrAll(["integer", "string"])) {
                 "So many lines of each node, or all."
             }
-            fields.parameter("follow", &followsLogs, .flag) { "Whether to go on with what comes." }
+            fields.parameter("follow", &followsLogs, .flag) { "Whether to keep sending new lines." }
         case .events, .messages:
-            fields.parameter("since", &cursor, .cursor) { "The cursor behind which to begin." }
-            fields.parameter("follow", &followsEvents, .flag) { "Whether to go on with what happens." }
+            fields.parameter("since", &cursor, .cursor) { "The cursor after which to start." }
+            fields.parameter("follow", &followsEvents, .flag) { "Whether to keep sending new events." }
             if operation == .messages { break }
             fields.parameter("messages", &messageCursor, .cursor) {
-                "Adds the messages behind this cursor to the stream. Excludes Last-Event-ID."
+                "Adds the messages after this cursor to the stream. Excludes Last-Event-ID."
             }
         default:
             break

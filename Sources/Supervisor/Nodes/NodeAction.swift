@@ -133,7 +133,7 @@ struct NodeAction: Sendable {
         return report
     }
 
-    /// Returns the nodes that the daemon has started because the named ones come after them.
+    /// Returns the dependencies that the daemon has started together with the named nodes.
     private func earlierNodes(startedWith names: [String], after before: ClusterStatus, _ client: ControlClient)
         throws(Failure) -> [String]
     {
@@ -249,9 +249,11 @@ extension NodeAction.Outcome {
 }
 
 extension ClusterStatus {
-    /// Returns the nodes that belong into one request, so that the daemon can follow `after`; nil if there is no need.
+    /// Returns the nodes to send in a single request, so that the daemon can order them by `after`. Returns nil if the
+    /// order does not matter.
     ///
-    /// That is the case for nodes of several roles. A start may include earlier roles, so there one role is enough.
+    /// The order matters if the nodes have different roles. For `start`, it also matters within one role, because the
+    /// role's dependencies start first.
     fileprivate func nodesNeedingOrder(among names: [String], for operation: Route.Operation) -> [String]? {
         let roles = Dictionary(uniqueKeysWithValues: nodes.compactMap { node in node.role.map { (node.name, $0) } })
         let named = names.filter { roles[$0] != nil }.distinct

@@ -17,7 +17,8 @@ enum Engine: String, CaseIterable {
     }
 }
 
-/// Groups the settings of a node, and decides for each engine whether to export, note or refuse them.
+/// A group of related settings, such as the hooks. An export to a given ``Engine`` translates the group, reports it in
+/// a note, or fails.
 ///
 /// ``fate(of:on:)`` has no default case, so a new topic or engine does not compile without a decision. A unit test
 /// finds any property of ``NodeSettings`` that belongs to no topic.

@@ -1,6 +1,6 @@
 extension String {
-    /// Returns this absolute path as seen from a folder, such as `src/main.c` or `../lib`. A path that shares no folder
-    /// with that one stays as it is.
+    /// Converts an absolute path to a path relative to `directory`, such as `src/main.c` or `../lib`. The path stays
+    /// absolute if the root is the only common ancestor.
     package func relative(to directory: String) -> String {
         let (own, other) = (directory.split(separator: "/"), split(separator: "/"))
         let shared = zip(own, other).prefix { $0 == $1 }.count

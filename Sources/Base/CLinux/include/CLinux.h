@@ -383,14 +383,16 @@ enum linux_disk_need linux_need_of_disk_request(const struct linux_disk_request 
 /// Makes answers faster where the kernel can.
 void linux_hasten_answers(int intercepted);
 
-/// A `struct seccomp_notif`, which begins with the call's id, and the pid of the process that the filter was made for.
+/// An intercepted system call. `id` and `rest` are the kernel's `struct seccomp_notif`. `process` is the pid of the
+/// process in which the seccomp filter was installed.
 struct linux_first_call {
     uint64_t id;
     uint64_t rest[15];
     pid_t process;
 };
 
-/// Maps memory that other processes can read through the returned descriptor; -1 and errno.
+/// Maps shared memory, and returns a descriptor through which other processes can read it. Returns -1 and sets errno on
+/// failure.
 int linux_share_first_call(struct linux_first_call **shared);
 
 /// Takes the next call: 0, or -1 and errno; ENOENT if the thread has been killed meanwhile. The kernel writes the call

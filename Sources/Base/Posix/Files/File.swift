@@ -195,7 +195,7 @@ extension File {
         return "/" + String(decoding: Array(parts.joined(separator: "/".utf8)), as: UTF8.self)
     }
 
-    /// Returns the normalised path that `path` means to a program in an absolute folder.
+    /// Resolves `path` against an absolute folder, and normalises the result.
     package static func absolutePath(of path: String, in folder: String) -> String {
         normalised(path.hasPrefix("/") ? path : "\(folder)/\(path)")
     }

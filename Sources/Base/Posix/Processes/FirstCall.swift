@@ -3,8 +3,8 @@ import Glibc
 
 /// Shared memory into which the kernel writes the first intercepted call of a process.
 ///
-/// A call can be answered only by its id, and the ids of a process begin at a random number. If the receiver of the first
-/// call is killed before it has told anybody that id, the process would wait for ever. Another process finds it here.
+/// Answering a call requires its id, and the kernel chooses the first id of each process at random. If the daemon is
+/// killed just after receiving that call, the wire process reads the id from here. Otherwise the caller would hang.
 package final class FirstCall {
     package let descriptor: FileDescriptor
     let memory: UnsafeMutablePointer<linux_first_call>?
@@ -19,7 +19,7 @@ package final class FirstCall {
 
     deinit { munmap(memory, MemoryLayout<linux_first_call>.size) }
 
-    /// Notes whose call is received next.
+    /// Records the process whose call the daemon is about to receive.
     package func expect(from pid: Int32) { memory?.pointee.process = pid }
 
     /// Returns the latest call that another process has received, from a duplicate of its ``descriptor``.

@@ -50,7 +50,7 @@ package enum FileKind: Sendable {
         return (.unknown, "may be a source or data")
     }
 
-    /// Returns whether a regular file is a part of a program, and not data that a program might write.
+    /// Guesses from its name and mode whether a regular file is code rather than data.
     package static func isCode(_ path: String, mode: UInt32) -> Bool {
         // On exFAT and on drives of Windows, every file is executable.
         NameHint(path).isProgram || mode & 0o111 != 0 && !path.hasSuffix(".json")

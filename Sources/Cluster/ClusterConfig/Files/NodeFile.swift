@@ -13,7 +13,8 @@ package struct NodeFile: Equatable, Sendable {
     package struct Record: Equatable, Sendable {
         /// The fingerprint of the file in the template, before its placeholders were replaced.
         package var source: Fingerprint
-        /// The fingerprint of the copy in the node's folder, as the supervisor has written it.
+        /// The fingerprint of the node's copy when the supervisor wrote it. A mismatch shows that the copy was
+        /// modified.
         package var content: Fingerprint
 
         package init(source: Fingerprint, content: Fingerprint) {

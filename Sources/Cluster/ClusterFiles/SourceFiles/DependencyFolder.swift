@@ -1,10 +1,10 @@
 import ClusterConfig
 import Posix
 
-/// A folder that a package manager or a compiler fills. This is the only table of such folders.
+/// A folder of installed packages or build output, such as `node_modules` or `target`.
 ///
-/// There are several kinds because a name is weak evidence: `build` may be the user's own package. A caller that would
-/// lose a file by a wrong guess accepts fewer kinds than one that would only copy too much.
+/// The name of a folder can mislead: `build` may contain the user's own sources. Code that would omit files after a
+/// wrong guess should therefore match only the unambiguous cases, such as ``nodeModules``.
 package enum DependencyFolder: Sendable {
     case nodeModules, pythonModules
     /// Other people's code, which the user may track in git and patch.
@@ -12,7 +12,7 @@ package enum DependencyFolder: Sendable {
     case pythonEnvironment
     /// The output of Cargo or Maven.
     case target
-    /// A name that is as common for the user's own code as for the output of a build.
+    /// A folder such as `build` or `dist`, which may hold either sources or build output.
     case possibleOutput
 
     private static let byName: [String: Self] = [
@@ -43,7 +43,7 @@ package enum DependencyFolder: Sendable {
             || !File.split(path).name.hasPrefix(".") && isCache(path)
     }
 
-    // MARK: The marks that tools leave, whatever the folder's name
+    // MARK: Marker files
 
     private static let environmentMark = "pyvenv.cfg"
     /// See https://bford.info/cachedir.

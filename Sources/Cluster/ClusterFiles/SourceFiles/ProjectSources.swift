@@ -5,7 +5,7 @@ import Posix
 // The files that a user edits, and what a change of each means.
 //
 //     WatchModeState    decides when a watch builds and updates
-//     ProjectSources    lists those of the whole project; it asks GitListing, or without git applies GitIgnore
+//     ProjectSources    lists the project's source files; it asks GitListing, or without git applies GitIgnore
 //     SourcePatterns    is the key `sources`, which names them outright
 //     SourceTree        holds the sizes and times of files at one moment
 //     KnownSourceFiles  keeps the project's list from one command to the next, to notice deletions

@@ -22,10 +22,10 @@ package struct InstalledFiles: Equatable, Sendable {
     package var files: [String: NodeFile.Record] = [:]
     /// The cluster had these nodes when the placeholders were filled. Records of earlier releases lack the roster.
     package var roster: NodeRoster?
-    /// The versions that a copy has set out to write, by path. The record has them until that copy is complete.
+    /// The fingerprints of the files that are about to be written, by path. Cleared when the copy is complete.
     private var planned: [String: NodeFile.Record] = [:]
 
-    /// Whether a kill or an error has interrupted the latest copy. The folder may then have files of two versions.
+    /// Whether the last copy from the template was interrupted, so that the folder may contain both old and new files.
     package var isUnfinished: Bool { !planned.isEmpty }
 
     package init() {}
@@ -51,7 +51,7 @@ package struct InstalledFiles: Equatable, Sendable {
             let file = NodeFile.Record(source: Fingerprint(text: parts[0]), content: Fingerprint(text: parts[1]))
             if line.hasPrefix(Self.plannedMark) { planned[parts[2]] = file } else { files[parts[2]] = file }
         }
-        // Only the disk knows how far an interrupted copy has come.
+        // After an interrupted copy, check which of the planned files were written.
         for (path, file) in planned {
             switch try? Self.occupant(of: path, in: folder) {
             case .nothing: files[path] = nil
@@ -83,11 +83,11 @@ package struct InstalledFiles: Equatable, Sendable {
 
     /// Deletes some files of a node's folder, writes others, and records both.
     ///
-    /// The record lists the new versions before the first file changes. So wherever a kill or a full disk interrupts
-    /// this, the files that it has written still count as ours, and not as the node's own work.
+    /// The new fingerprints are saved before the first file changes. Otherwise, after a crash or a full disk, the files
+    /// that were already written would be mistaken for files that the node has modified.
     ///
     /// - Parameters:
-    ///   - spared: the paths that stay, but no longer count as the template's.
+    ///   - spared: the files to keep in the folder, but to remove from the record.
     ///   - completesCopy: whether these changes complete an interrupted copy. Otherwise that copy stays unfinished.
     package static func install(
         _ files: [NodeFile],
@@ -117,7 +117,7 @@ package struct InstalledFiles: Equatable, Sendable {
         try record.write(in: folder)
     }
 
-    /// Removes what a kill has left half written.
+    /// Removes the temporary files that an interrupted copy has left.
     package func removeTemporaryFiles(in folder: String) throws(SystemCallError) {
         for place in Set(["."] + planned.keys.map { File.split($0).folder }) {
             let path = "\(place)/\(Self.temporaryName)"

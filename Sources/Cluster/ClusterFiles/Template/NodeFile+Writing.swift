@@ -3,7 +3,8 @@ import Glibc
 import Posix
 
 extension NodeFile {
-    /// Creates a link that an update may replace or delete. The link is relative, so the cluster's directory may move.
+    /// Creates a symbolic link that is tracked like a file of the template. A relative `source` gives a relative link,
+    /// which still works after the cluster's directory has moved.
     ///
     /// - Parameter source: an absolute path, or one that begins at the cluster's directory.
     init(linkAt path: String, to source: String) {
@@ -28,7 +29,7 @@ extension NodeFile {
         if mode != Self.ordinaryMode || CurrentProcess.uid == 0 { _ = chmod(place, installedMode) }
     }
 
-    /// Puts the file in the place of whatever has its name. A regular file appears whole or not at all.
+    /// Writes the file, and replaces any existing file at its path. A regular file is replaced atomically.
     func replace(in folder: String, through temporaryName: String) throws(SystemCallError) {
         let place = "\(folder)/\(path)"
         // A file or a link may take the place of a folder that is empty now.

@@ -3,7 +3,8 @@ package enum StartMode: Sendable {
     /// Running nodes stay as they are. A variable that the command's shell lacks keeps the value that it has in the
     /// cluster, so a command in a second terminal does not lose a virtual environment of the first.
     case plain
-    /// Nodes that are out of date are restarted. They get exactly the variables of the command's shell.
+    /// Nodes that are out of date are restarted. The variables of the command's shell, including PATH, replace the
+    /// saved values.
     case update
 }
 

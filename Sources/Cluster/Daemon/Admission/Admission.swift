@@ -175,7 +175,7 @@ package struct Admission<Candidate: AdmissionCandidate> {
         }
     }
 
-    /// Whether the others become members without waiting for a node, because `up` with roles has not started it.
+    /// Whether `up ROLE` has left this node stopped. The other nodes then become members without waiting for it.
     private func isLeftOut(_ node: Candidate) -> Bool {
         node.state == .stopped && !node.hasRun && node.wanted.hooks.commands[.ready] == nil
     }

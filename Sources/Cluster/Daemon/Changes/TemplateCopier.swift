@@ -69,14 +69,15 @@ struct TemplateCopier {
         }
     }
 
-    /// Completes the copy that an earlier daemon was killed in, so that the node does not run a mix of two versions.
+    /// Completes a copy that was interrupted by a crash of the daemon, so that the node does not run a mix of two
+    /// versions.
     func finishInterruptedCopy(to node: Node) {
         node.delayCopy(DelayedCopy(selection: .all, expected: []))
         finishDelayedCopy(to: node)
     }
 
-    /// Warns of files that have left the template, but that stay in a node because they may be data. The folder's record
-    /// forgets them, so the warning comes only once.
+    /// Warns about files that the user has deleted from the template, but that the node keeps because they may be data.
+    /// The files are removed from ``InstalledFiles``, so the warning appears only once.
     func spare(_ paths: [String], in node: Node) throws(APIError) {
         var files = FileChanges()
         files.spared = paths

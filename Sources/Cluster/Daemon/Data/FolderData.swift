@@ -53,7 +53,7 @@ struct FolderData {
         }
     }
 
-    /// Returns why a node must not start with other settings; nil if it leaves no data behind.
+    /// Returns an error message if the new settings would separate a node from its data, and nil otherwise.
     func obstacle(toMoving node: Node, to wanted: NodeSettings) -> Sentence? {
         if wanted.isJob { return nil }
         let earlier = node.lastStart.settings
@@ -61,7 +61,8 @@ struct FolderData {
             ?? dataBehindOldLink(of: node, from: earlier, to: wanted)
     }
 
-    /// A link may lead to code as well as to data, so only `keep_data` makes the loss of one an obstacle.
+    /// Checks for data behind a symbolic link that the user has removed from the template. Such a link may also point
+    /// to code, so only nodes with `keep_data` are checked.
     private func dataBehindOldLink(of node: Node, from earlier: NodeSettings, to wanted: NodeSettings) -> Sentence? {
         guard node.isMarked, earlier.template != wanted.template else { return nil }
         let links = wanted.links(in: layout)

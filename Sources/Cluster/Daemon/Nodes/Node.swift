@@ -171,7 +171,7 @@ package final class Node {
         handle { $0.stopRequested(at: loop.now) }
     }
 
-    /// Sends a signal of the user's to the main process. The lifecycle learns of it only if the process exits.
+    /// Sends a signal to the main process, for `kill --signal`. The node's state changes only if the process exits.
     package func send(_ signal: Signal) throws(APIError) {
         guard process?.isReaped == false else {
             throw APIError(.conflict, "cannot signal \(node: name): it is not running")

@@ -69,7 +69,8 @@ package protocol Spawner: AnyObject {
     func mainProcessExited(_ id: SpawnID, _ status: ExitStatus)
     /// Signals all processes.
     func send(_ signal: Signal, to id: SpawnID)
-    /// Signals only the main process. A server passes a signal such as SIGHUP on to its workers, which might die of it.
+    /// Signals only the main process. A server reloads on SIGHUP, but its workers might exit if they got the signal
+    /// too.
     func signalMainProcess(_ signal: Signal) throws(SystemCallError)
     /// Keeps the node from replacing peers that stop before it. Returns false if the node is left to run.
     func holdUntilSignalled() -> Bool
@@ -134,13 +135,13 @@ package struct Survivor {
     let startedAt: Timestamp
 }
 
-/// Something that a seal has kept a job or a hook from doing.
+/// An operation of a job or a hook that the seal has blocked.
 package struct RefusedAttempt {
     /// Words such as `tried to reach localhost:5432 (postgres)`.
     let text: String
-    /// Whether the target is a server on this machine. A script may hide the error of its database client and exit
-    /// with 0, so such a command has failed. Other refusals are often harmless: many tools write a log, or ask the
-    /// Internet for updates.
+    /// Whether the command tried to connect to a server on this machine. The command is then treated as failed even if
+    /// it exits with 0, because a script may ignore the error of its database client. Other blocked operations, such as
+    /// writing a log or checking for updates, are often harmless.
     let isAtLocalServer: Bool
     /// The entry of `allow_outside` that would allow it; nil if the file is unknown.
     let entry: String?

@@ -6,7 +6,7 @@ import Planning
 import Posix
 import Supervision
 
-/// Has a ``ChangeRequest`` planned, and carries out the plan. It does not know which command has asked.
+/// Passes a ``ChangeRequest`` to the planner, and executes the plan. The code is the same for all commands.
 struct ChangeExecutor {
     let parts: SharedParts
     let finder: FactFinder
@@ -19,7 +19,7 @@ struct ChangeExecutor {
 
     private var nodes: NodeRegistry { parts.nodes }
 
-    /// Returns the plan for a request, and the configuration from which its settings come. Nothing has changed yet.
+    /// Returns the plan for a request, and the configuration that the plan is based on. Starts and stops no node.
     func plan(_ request: ChangeRequest) throws(APIError) -> (ChangePlan, LoadedConfiguration) {
         let (facts, configuration) = try finder.gather(for: request)
         let plan = try ChangePlanner.plan(request, given: facts)
@@ -28,7 +28,7 @@ struct ChangeExecutor {
         return (plan, configuration)
     }
 
-    /// Returns the notes about jobs, without waiting for any node.
+    /// Executes a plan without waiting for any node, and returns the messages about jobs that the command prints.
     @discardableResult
     func carryOut(_ plan: ChangePlan, from configuration: LoadedConfiguration) throws(APIError) -> [Sentence] {
         for number in plan.actions.keys + plan.updates.map(\.number) { nodes[number: number]?.clearAppliedChanges() }
@@ -36,8 +36,8 @@ struct ChangeExecutor {
         try updateNodes(by: plan, from: configuration)
         let notes = prepareJobsAndHooks(for: plan)
         steps.begin(plan.steps)
-        // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
-        // that those roles still wait for the jobs that do run.
+        // Mark skipped jobs as done only after the other jobs have been scheduled. Otherwise a role that depends on
+        // both kinds could start too early.
         for number in plan.heldJobs.keys.sorted() where plan.skips(number) {
             if let job = nodes[number: number], !job.isDone { job.skip() }
         }

@@ -6,10 +6,10 @@ import DaemonNetwork
 import Planning
 import Supervision
 
-/// Answers `up`, `add` and `undelete`: has the ``ChangeExecutor`` carry out the request, and says what has happened.
+/// Handles `up`, `add` and `undelete`. Passes the request to the ``ChangeExecutor``, and builds the reply.
 package final class UpOperation {
     private let executor: ChangeExecutor
-    /// Whether this daemon has got such a request yet.
+    /// Whether this daemon has received one of these requests yet.
     private(set) var hasHadRequest = false
 
     private var parts: SharedParts { executor.parts }
@@ -21,7 +21,8 @@ package final class UpOperation {
     /// - Parameter done: gets the nodes that are being started. They are not ready yet.
     package func begin(_ request: ChangeRequest, done: @escaping (Result<NodeNames, APIError>) -> Void) {
         hasHadRequest = true
-        // A node whose folder was deleted is created anew, as soon as its old process has exited.
+        // If the user has deleted a node's folder, wait for the node's process to exit. The request then recreates the
+        // node.
         let deleted = executor.finder.deleted
         deleted.removeIfFolderIsLost(parts.nodes.all)
         guard deleted.haveAllExited else {

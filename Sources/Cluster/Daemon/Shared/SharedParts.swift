@@ -11,7 +11,8 @@ package struct SharedParts {
     package let applied: AppliedConfiguration
     package let layout: Layout
     package let loop: EventLoop
-    /// Nil unless the cluster ends with the command that made it. Then nothing has to survive a power cut.
+    /// Deletes a temporary cluster when its command exits; nil for other clusters. A temporary cluster need not survive
+    /// a power cut.
     package let copy: CopyCleaner?
     package let events: EventLog
     package let messages: MessageLog

@@ -9,7 +9,7 @@ import WireCalls
 // The daemon checks a start before it changes anything, and the command only prints the result.
 //
 //     DescriptorNeed       compares the open files that the cluster needs with the limit
-//     WorkerProgram        finds the programs of nodes, hooks and readiness checks
+//     WorkerProgram        finds the programs of nodes, hooks and readiness checks; it is in the target NodeDisk
 //     PortCheck            tries each port, and names the process that holds it
 
 /// Checks what can prevent nodes from starting on this machine.

@@ -69,7 +69,7 @@ extension ControlServer {
         if request.query.downtime != nil { throw APIError(.badRequest, "signal cannot be combined with for") }
         // The daemon has to know which nodes are suspended, or it would kill them as hung.
         if signal == .pause || signal == .resume {
-            throw APIError(.badRequest, "\(signal) is not sent; use `pause` and `resume` for that")
+            throw APIError(.badRequest, "cannot send \(signal); use `pause` and `resume` instead")
         }
         try forEach(named: name, reply) { node, reply throws(APIError) in
             try node.send(signal)

@@ -3,7 +3,7 @@ import Glibc
 import Posix
 import Supervision
 
-/// Recognises and deletes the folders that ``NodeFolderMaker`` has made. It never deletes a foreign folder.
+/// Deletes the folders of nodes, after checking that ``NodeFolderMaker`` has created them.
 ///
 /// A folder is moved under `.supervisor/` before it is deleted, so a half-deleted folder never has a node's name.
 /// Whatever a crash leaves is under `.supervisor/`, where ``clearLeftovers()`` finds it.

@@ -72,7 +72,7 @@ package final class ProgramScan {
         return inputs
     }
 
-    /// Brings a node's mapped files up to date with its processes and with the disk.
+    /// Records which files the node's processes have mapped, such as shared libraries, and which of these have changed.
     package func observe(_ mapped: inout MappedFiles, of node: NodeSettings, pids: Set<Int32>, since start: Timestamp) {
         facts.beginScan(of: node.name, in: layout.directory)
         mapped.observe(pids.map(ProcessFiles.init), since: start.milliseconds, facts)

@@ -5,13 +5,14 @@ import ControlAPI
 package final class LoadedConfiguration {
     package let plan: ClusterPlan
     package let environment: [String: String]
-    /// The new name of each renamed role that has nodes, as of the latest reading.
+    /// Maps the old name of each renamed role to its new name. Updated whenever cluster.yaml is read.
     package var renames: [String: String] = [:]
-    /// Why the new roles must not start: one of them may be meant to take over an old role's data.
+    /// The error that blocks new roles from starting, if one of them may be a renamed role whose nodes hold data.
     package var refusalOfRoles: APIError?
     /// The plan for the state file.
     package lazy var text = plan.yaml
-    /// The part of ``environment`` for the state file. The rest of a shell does not belong on the disk.
+    /// The variables that cluster.yaml refers to. Only these are saved in the state file, because others may be
+    /// secrets.
     package lazy var referencedVariables = environment.filter { plan.variableNames.contains($0.key) }
 
     package init(_ plan: ClusterPlan, environment: [String: String]) {

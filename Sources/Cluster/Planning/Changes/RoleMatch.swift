@@ -1,10 +1,11 @@
 import ClusterConfig
 
-/// The roles that may be meant for the data of an old node, after the user has renamed roles or has added the first.
+/// Guesses which role has replaced an old one, by comparing their commands. The guess is needed when the user renames a
+/// role, or adds roles to a cluster that had none, because the old nodes may hold data.
 package struct RoleMatch {
-    /// A node of each role whose command is most like the old one; none if no role runs the same program.
+    /// The candidates whose command is most similar to the old command. Empty if none runs the same program.
     package let closest: [NodeSettings]
-    /// Whether these nodes have exactly the old command.
+    /// Whether the closest candidates have exactly the old command.
     package let isExact: Bool
 
     /// - Parameter candidates: the old node as each of the possible roles would configure it.

@@ -3,12 +3,12 @@ import ControlAPI
 
 /// Everything that the daemon is going to do for a ``ChangeRequest``. Nodes are named by their numbers.
 package struct ChangePlan {
-    /// What a node gets for its next process.
+    /// The settings and files for a node's next process.
     package struct Update {
         package let diff: NodeDiff
-        /// Whether it gets the settings in ``diff``, and the variables of the request. Otherwise it keeps its own.
+        /// Whether the node takes the settings in ``diff`` and the request's variables, instead of keeping its own.
         package let hasNewSettings: Bool
-        /// Which of the template's changes it gets, as soon as it has no process.
+        /// The changed files to copy from the template once the node has stopped.
         package let files: FileChanges.Selection
 
         package var number: Int { diff.wanted.number }
@@ -20,7 +20,7 @@ package struct ChangePlan {
     package var updates: [Update] = []
     /// The nodes that get the settings of cluster.yaml without a new process, because none of their changes needs one.
     package var liveUpdates: [NodeDiff] = []
-    /// The files that have left the template but stay in such a node, because they may be its data.
+    /// The files that were deleted from the template, but that a node keeps because they may be data.
     package var sparedFiles: [Int: [String]] = [:]
     /// Whether cluster.yaml comes into force for the cluster as a whole.
     package var appliesClusterFile = false
@@ -30,12 +30,12 @@ package struct ChangePlan {
     package var heldJobs: [Int: JobObstacle] = [:]
     /// The nodes that start or restart, including the new ones.
     package var actions: [Int: NodeStep.Action] = [:]
-    /// The same, with what each of them waits for.
+    /// The entries of ``actions``, each with the nodes that it has to wait for.
     package var steps: [NodeStep] = []
     /// Nil if the nodes only start again as they were, so that there is nothing new to check.
     package var needs: MachineNeeds?
 
-    /// Whether a job counts as done without a run, so that the later roles start.
+    /// Returns whether a job is marked as done without running, so that the roles that depend on it can start.
     package func skips(_ number: Int) -> Bool { heldJobs[number].map { $0 != .failure } ?? false }
 }
 
@@ -47,7 +47,7 @@ package struct MachineNeeds {
     package var hasNewNodes = false
     /// The nodes whose programs have to exist, by number.
     package var programs: [NodeSettings] = []
-    /// The existing nodes whose ports have to be free, because they start and have no process.
+    /// The stopped nodes that are about to start. Their ports have to be free.
     package var idle: [NodeSettings] = []
     /// The nodes that need ports which they have never had.
     package var withNewPorts: [NodeSettings] = []

@@ -62,7 +62,8 @@ package struct ChangePlanner {
         throw APIError(.configuration, "\(problem). \(advice)")
     }
 
-    /// Refuses to leave out nodes that the cluster's hook `ready` would wait for, so that it would not run.
+    /// Refuses to create only a part of a cluster that has a `ready` hook. The hook would wait for the other nodes for
+    /// ever.
     private func requireNodesOfHook() throws(APIError) {
         let hasMembers = facts.nodes.contains { $0.membership == .member }
         guard !plan.newStopped.isEmpty, facts.cluster.hooks.commands[.ready] != nil, !hasMembers else { return }
@@ -158,7 +159,7 @@ package struct ChangePlanner {
         let updated: [(node: ExistingNode, diff: NodeDiff)] = facts.nodes.compactMap { node in
             guard let diff = facts.diffs[node.number] else { return nil }
             let starts = plan.actions[node.number] != nil && request.mayStart(node, in: facts.cluster)
-            // A node that stays stopped is then up to date whenever it starts.
+            // Update stopped nodes too, so that they are up to date when they start later.
             let isBehind = node.isChangeable && diff.isOutOfDate && !node.isDone
             let hasLostRole = node.isChangeable && !facts.cluster.hasRole(of: node.settings)
             return (starts || isBehind) && !hasLostRole ? (node, diff) : nil

@@ -5,7 +5,7 @@ import ControlAPI
 //
 //     ChangeRequest   says what the command asks for
 //     ClusterFacts    has all that the decision depends on; the daemon's `FactFinder` gathers it
-//     ChangePlanner   turns these two into a ChangePlan, with `JobRules` for the jobs and `NodeStep` for the order
+//     ChangePlanner   computes a ChangePlan from the request and the facts, using `JobRules` and `NodeStep`
 //     ChangeExecutor  carries out the plan, in the daemon
 
 /// What `up`, `add`, `start`, `restart`, `undelete` or a save under `--watch` asks of the nodes.
@@ -22,13 +22,13 @@ package struct ChangeRequest {
     /// The nodes that a request may start or restart.
     enum Scope {
         case cluster
-        /// These nodes, the nodes of these roles, and those of all roles that a role in `leadingTo` comes after.
+        /// The listed nodes and roles, plus all dependencies of the roles in `leadingTo`.
         case part(nodes: Set<Int> = [], roles: Set<String> = [], leadingTo: Set<String> = [])
     }
 
     var scope = Scope.cluster
     package var changes: Changes
-    /// Whether all stopped nodes in the scope start. Otherwise only a change gives a crashed node another chance.
+    /// Whether all stopped nodes in the scope start. If false, a crashed node starts only when it is out of date.
     var startsStoppedNodes = true
     /// The nodes that the user has named, and whether each starts or restarts. A named job runs, whatever its kind.
     package var named: [Int: NodeStep.Action] = [:]
@@ -56,7 +56,7 @@ extension ChangeRequest {
         self.init(changes: updating ? .all : .settings, additions: body, shell: body.environment)
         if !body.roles.isEmpty { scope = .part(roles: Set(body.roles), leadingTo: Set(body.roles)) }
         if body.isAdd { changes = .none }
-        // A save asks for the present nodes.
+        // `--watch` sends the amount `present` when a file is saved.
         if body.isAdd || body.amount == .present { startsStoppedNodes = false }
     }
 
@@ -69,9 +69,9 @@ extension ChangeRequest {
         for node in nodes { named[node.number] = action }
     }
 
-    /// Returns the scope of some nodes and of all that they come after.
+    /// Returns a scope that contains the nodes and their dependencies.
     private static func scope(of nodes: [NodeSettings]) -> Scope {
-        // An update may change `after`, so both the present settings and cluster.yaml count.
+        // An update may change `after`, so include both the current dependencies and the ones in cluster.yaml.
         let (earlier, own) = (Set(nodes.flatMap(\.prerequisites)), Set(nodes.compactMap(\.role?.name)))
         return .part(nodes: Set(nodes.map(\.number)), roles: earlier, leadingTo: own)
     }

@@ -2,13 +2,13 @@ import ClusterConfig
 import ControlAPI
 import Supervision
 
-/// Everything that the ``ChangePlanner`` has to know of the cluster, of its files and of its folders.
+/// The input of the ``ChangePlanner``: a snapshot of the nodes, their folders and cluster.yaml.
 package struct ClusterFacts {
     package typealias Seat = (number: Int, role: NodeRole?)
 
-    /// What cluster.yaml says. It equals ``applied`` if the request does without that file.
+    /// The contents of cluster.yaml. Equals ``applied`` if the request does not apply that file.
     package var cluster: ClusterPlan
-    /// What is in force for the cluster as a whole.
+    /// The configuration that the cluster is running with.
     package var applied: ClusterPlan
     /// The absolute paths of the cluster's directory and of cluster.yaml, for messages.
     package var directory = "."
@@ -22,7 +22,8 @@ package struct ClusterFacts {
     package var isCreated = false
     /// The nodes that the request creates. They follow from the facts above, and the facts below depend on them.
     package var new = NewNodes()
-    /// How the nodes differ from the user's files, by number. Only those that the request may affect are compared.
+    /// The differences between each node and the current cluster.yaml, template and program, by node number. Contains
+    /// only the nodes that the request may affect.
     package var diffs: [Int: NodeDiff] = [:]
     /// The data that was found for each role with `job: once`.
     package var oldData: [String: OldData] = [:]
@@ -35,31 +36,32 @@ package struct ClusterFacts {
 
 /// A node that exists before the request.
 package struct ExistingNode {
-    /// The settings for its next process: those of cluster.yaml if it ``isChangeable``, and else those that it has.
+    /// The settings for the node's next process. They come from cluster.yaml if ``isChangeable`` is true, and are the
+    /// node's current settings otherwise.
     package var settings: NodeSettings
-    /// The settings that it has run with so far.
+    /// The settings that the node has run with so far.
     var earlier: NodeSettings
     /// A node that waits for its turn to stop counts as stopping.
     package var state: NodeState
     var activity: NodeStep.Subject.Activity
     package var membership = Membership.member
-    /// Whether the request gives it the settings of cluster.yaml.
+    /// Whether the request applies cluster.yaml to this node.
     package var isChangeable = false
     package var hasProcess = false
-    /// Whether an earlier request has restarted it, and it is not ready yet.
+    /// Whether an earlier request has restarted the node, and the node is not ready yet.
     package var isReturning = false
-    /// Whether an earlier update has promised it all of the template's changes, and it is still stopping.
+    /// Whether an earlier update is waiting for the node to stop, in order to copy all changed files of the template.
     package var awaitsAllFiles = false
     package var keepsData = false
     /// Whether cluster.yaml has `job: once` for the node, even if ``settings`` still has `job: always`.
     package var isOnceInFile = false
-    /// Whether its program has finished by itself, so that no request has stopped it.
+    /// Whether the program has exited by itself, rather than being stopped by a request.
     package var hasFinished = false
-    /// Whether it is a job that has succeeded.
+    /// Whether the node is a job that has succeeded or was skipped.
     package var isDone = false
-    /// Whether it is a job whose latest run has failed or was interrupted.
+    /// Whether the node is a job whose last run has failed or was interrupted.
     package var hasFailed = false
-    /// Whether it is a job that has succeeded on the present nodes.
+    /// Whether the node is a job that has succeeded on the current nodes.
     package var hasSucceeded = false
 
     package init(

@@ -36,7 +36,7 @@ package final class WireProcess: EventSource {
     private let listener: FileDescriptor
     private var daemon: PacketChannel?
     private var kept: [Int: KeptCalls] = [:]
-    /// Leads to the daemon's ``FirstCall``.
+    /// The descriptor of the daemon's ``FirstCall``.
     private var firstCall: FileDescriptor?
     private var connections: [Int: RelayedConnection] = [:]
     private var links: [String: [String: LinkDirection]] = [:]
@@ -150,7 +150,8 @@ package final class WireProcess: EventSource {
         exitIfUseless()
     }
 
-    /// Finds the first call of a process, if the daemon was killed between receiving and announcing it.
+    /// Recovers the id of a process's first intercepted call from ``FirstCall``. The daemon may have been killed after
+    /// it received the call, but before it sent us the id.
     private func noteUnannouncedCall() {
         guard let descriptor = firstCall.take(), let (pid, id) = FirstCall.read(from: descriptor) else { return }
         if let calls = kept[Int(pid)], calls.latest == nil { calls.latest = id }

@@ -34,7 +34,7 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
 
 /// Why a command failed, and what to type next.
 ///
-/// Failures cannot be compared, because any release may reword them. Code decides by ``kind`` or ``exitCode``.
+/// The wording may change in any release, so callers should test ``kind`` or ``exitCode``, never the text.
 package struct Failure: Error, Sendable {
     /// The failures that some caller has to recognise. A failure keeps its kind when its texts or its exit code change.
     package enum Kind: Equatable, Sendable {
@@ -193,7 +193,7 @@ extension Failure {
         Failure(
             .failed,
             "the daemon of \(layout.directory) has closed the connection",
-            advice: "It may have too many clients. Stop some commands such as `logs --follow`, then try again",
+            advice: "The daemon may have too many clients. Stop other commands, such as `logs --follow`, and try again",
             kind: .disconnected
         )
     }

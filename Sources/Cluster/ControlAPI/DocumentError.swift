@@ -60,22 +60,12 @@ package struct FieldReader {
         self.ignored = ignored
     }
 
-    /// The limits of a document: enough for a thousand nodes, each of which names all others.
-    private static let limits = JSONLimits(bytes: 64 << 20, entries: 1 << 22)
-
     package init(
         parsing bytes: some Sequence<UInt8>,
         isStrict: Bool = false,
         noting ignored: IgnoredFields? = nil
     ) throws(DocumentError) {
-        let bytes = Array(bytes)
-        let value: JSONValue
-        do {
-            value = try JSONValue(parsing: bytes, limits: Self.limits)
-        } catch {
-            throw .notJSON(error.description(in: bytes))
-        }
-        try self.init(value, isStrict: isStrict, noting: ignored)
+        try self.init(try JSONValue(document: bytes), isStrict: isStrict, noting: ignored)
     }
 
     /// The names of all fields.
@@ -224,6 +214,18 @@ package struct FieldReader {
 }
 
 extension JSONValue {
+    /// The limits of a document: enough for a thousand nodes, each of which names all others.
+    private static let documentLimits = JSONLimits(bytes: 64 << 20, entries: 1 << 22)
+
+    init(document bytes: some Sequence<UInt8>) throws(DocumentError) {
+        let bytes = Array(bytes)
+        do {
+            try self.init(parsing: bytes, limits: Self.documentLimits)
+        } catch {
+            throw .notJSON(error.description(in: bytes))
+        }
+    }
+
     /// Returns null for nil.
     package static func optional<Value>(_ value: Value?, _ make: (Value) -> JSONValue) -> JSONValue {
         value.map(make) ?? .null

@@ -8,7 +8,7 @@ package enum Version {
     /// Raise it when commands, the daemon, the wire process or built-in nodes change what they say to each other, or
     /// when the filter for a node's system calls changes. "One version at run time" in docs/internals/architecture.md
     /// lists where the number is checked.
-    package static let compatibility = 2
+    package static let compatibility = 3
 
     /// Commands put this before the path of each request. A daemon with another number does not know such a path, so it
     /// refuses the request before it changes anything, and the check costs no round trip.

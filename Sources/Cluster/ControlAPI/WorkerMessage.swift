@@ -50,7 +50,7 @@ package enum WorkerMessage: Equatable, Sendable {
         case "took_over":
             self = .tookOver(path: try fields.string("path"), failure: try fields.optional("failure", fields.string))
         case "answered":
-            self = .answered(request: try fields.integer("request", in: 0...Int.max), try PoolAnswer(fields))
+            self = .answered(request: try fields.integer("request", in: 0...Int.max), try fields.decode("answer"))
         default: throw fields.bad("type", "register, peers, pool, sent, heartbeat, synced or submitted")
         }
     }
@@ -58,7 +58,7 @@ package enum WorkerMessage: Equatable, Sendable {
     package var json: JSONValue {
         switch self {
         case .register(let registration):
-            registration.json
+            registration.json.adding("type", "register")
         case .peers(let joined, let left):
             [
                 "type": "peers", "joined": .array(joined.map(JSONValue.string)),
@@ -67,7 +67,7 @@ package enum WorkerMessage: Equatable, Sendable {
         case .pool(let pool, let problems, let goal, let rejected):
             pool.message(with: problems, catchingUpTo: goal, rejected: rejected)
         case .answered(let request, let answer):
-            answer.json.adding("type", "answered").adding("request", .integer(request))
+            ["type": "answered", "request": .integer(request), "answer": answer.encoded]
         case .tookOver(let path, let failure):
             ["type": "took_over", "path": .string(path), "failure": .optional(failure, JSONValue.string)]
         case .sent(let to, let kind, let text):
@@ -152,24 +152,22 @@ package struct WorkerRegistration: Equatable, Sendable {
         self.countsBytes = countsBytes
         self.compatibility = compatibility
     }
+}
 
-    init(_ fields: FieldReader) throws(DocumentError) {
-        node = try fields.string("node")
-        pid = try fields.integer("pid", in: 1...Int(Int32.max))
-        version = try fields.string("version")
-        peers = try fields.strings("peers")
-        pool = try PoolReport(fields)
-        countsBytes = try fields.optional("counts_bytes", fields.bool) ?? false
-        compatibility = try fields.optionalInteger("compatibility")
+extension WorkerRegistration: APIDocument {
+    package static var blank: Self {
+        Self(node: "", pid: 0, version: "", peers: [], pool: PoolReport(transactions: 0, fingerprint: ""))
     }
 
-    var json: JSONValue {
-        [
-            "type": "register", "node": .string(node), "pid": .integer(pid), "version": .string(version),
-            "peers": .array(peers.map(JSONValue.string)), "transactions": .integer(pool.transactions),
-            "fingerprint": .string(pool.fingerprint), "counts_bytes": .bool(countsBytes),
-            "compatibility": .optional(compatibility, JSONValue.integer),
-        ]
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("node", &node, .text)
+        fields.required("pid", &pid, .count(in: 1...Int(Int32.max)))
+        fields.required("version", &version, .text)
+        fields.required("peers", &peers, .texts)
+        fields.required("transactions", &pool.transactions, .count)
+        fields.required("fingerprint", &pool.fingerprint, .text)
+        fields.defaulted("counts_bytes", &countsBytes, .flag, default: false)
+        fields.optional("compatibility", &compatibility, .count)
     }
 }
 
@@ -221,14 +219,12 @@ package enum SupervisorMessage: Equatable, Sendable {
             self = .submit(request: try fields.integer("request"), message: try fields.string("message"))
         case "shutdown":
             self = .shutdown
+        case "mesh":
+            self = .mesh(try fields.decode("order"))
+        case "ask":
+            self = .ask(request: try fields.integer("request", in: 0...Int.max), try fields.decode("question"))
         default:
-            if let order = try MeshOrder(fields) {
-                self = .mesh(order)
-            } else if let question = try PoolQuestion(fields) {
-                self = .ask(request: try fields.integer("request", in: 0...Int.max), question)
-            } else {
-                throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
-            }
+            throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
         }
     }
 
@@ -254,9 +250,9 @@ package enum SupervisorMessage: Equatable, Sendable {
         case .submit(let request, let message):
             ["type": "submit", "request": .integer(request), "message": .string(message)]
         case .mesh(let order):
-            order.json
+            ["type": "mesh", "order": order.encoded]
         case .ask(let request, let question):
-            question.json.adding("request", .integer(request))
+            ["type": "ask", "request": .integer(request), "question": question.encoded]
         case .shutdown:
             ["type": "shutdown"]
         }

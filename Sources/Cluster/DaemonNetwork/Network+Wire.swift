@@ -129,7 +129,7 @@ extension Network {
             if let call = InterceptedCall(bytes: bytes) { intercepted[pid: pid]?.answer(call) }
         case .answering(let pid, let call): intercepted[pid: pid]?.latest = call
         case .cannotReceive(let pid): intercepted[pid: pid]?.takeBackFromWire()
-        case .book(let change): DaemonLog.noting { apply(try BookChange(change)) }
+        case .book(let change): DaemonLog.noting { apply(try BookChange(decoding: change)) }
         case .sendsDatagrams(let from, let to, let areTyped):
             links.sendsDatagrams(from: from, to: to, areTyped: areTyped)
         case .overflowed(let from, let to, let count, let reason):

@@ -179,7 +179,7 @@ final class TestNetwork {
     func takeRemarks(hasFailed: Bool) -> [String] {
         var remarks: [String] = []
         // The other process may not have woken since the test's last write. If it has exited, it has no more remarks.
-        var awaitsAnswer = offeredCopy.flatMap { try? offer?.send($0.json.bytes()) } != nil
+        var awaitsAnswer = offeredCopy.flatMap { try? offer?.send($0.encoded.bytes()) } != nil
         let deadline = MonotonicClock.now() + Self.answerTimeout
         while let number = offer?.socket.rawValue,
             (try? Readable.wait(for: [number], until: awaitsAnswer ? deadline : .origin)) == true,

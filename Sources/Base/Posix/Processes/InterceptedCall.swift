@@ -44,7 +44,7 @@ package struct InterceptedCall {
     }
 
     /// How ``InterceptedCalls/end(_:_:)`` ends a call.
-    package enum Result: Equatable, Sendable {
+    package enum Result: Codable, Equatable, Sendable {
         case value(Int)
         case failure(code: Int32)
 

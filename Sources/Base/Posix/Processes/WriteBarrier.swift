@@ -4,7 +4,7 @@ import Glibc
 /// Keeps child processes from changing anything but some files and folders, without any privilege.
 package final class WriteBarrier: Sendable {
     /// The two mechanisms, the better one first.
-    package enum Kind: String, CaseIterable, Sendable {
+    package enum Kind: String, CaseIterable, Codable, Sendable {
         /// Read-only mounts in a mount namespace, which refuse writes with EROFS. Ubuntu 24.04 and containers do not let
         /// users make namespaces.
         case mounts
@@ -14,7 +14,7 @@ package final class WriteBarrier: Sendable {
     }
 
     /// What the processes can do with a path and with everything below it.
-    package enum Access: Equatable, Sendable {
+    package enum Access: Codable, Equatable, Sendable {
         case readOnly
         case writable
         /// They read the real files, and their changes last only as long as the barrier. Where the kernel has no

@@ -4,7 +4,7 @@ import Glibc
 /// A UDP datagram that is about to be sent. It borrows its bytes.
 package struct Datagram {
     /// The fields of the IP header that a sender can choose and a receiver can read.
-    package struct Header: Equatable, Sendable {
+    package struct Header: Codable, Equatable, Sendable {
         /// The TTL of IPv4.
         package let hopLimit: Int32
         /// The TOS of IPv4, with the two bits of ECN.

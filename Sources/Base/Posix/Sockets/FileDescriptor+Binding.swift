@@ -2,7 +2,7 @@ import CLinux
 import Glibc
 
 /// The protocol of a socket on an IP address.
-package enum IPProtocol: String, Sendable {
+package enum IPProtocol: String, Codable, Sendable {
     case tcp, udp
 }
 

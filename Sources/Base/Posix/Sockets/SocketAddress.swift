@@ -1,7 +1,7 @@
 import Glibc
 
 /// The address of a socket: an IP address and port, or the path of a Unix socket.
-package enum SocketAddress: Hashable, Sendable {
+package enum SocketAddress: Codable, Hashable, Sendable {
     /// The address as a number: 127.0.0.1 is 0x7F00_0001.
     case ipv4(UInt32, port: UInt16)
     /// The address as two numbers of 64 bits: ::1 is (0, 1).

@@ -184,7 +184,7 @@ package enum WirePolicy: String, CaseIterable, Sendable {
 }
 
 /// Which programs are traced, so that a signal cannot make a call fail that the wire has suspended.
-package enum SignalGuardPolicy: String, CaseIterable, Sendable {
+package enum SignalGuardPolicy: String, CaseIterable, Codable, Sendable {
     /// Traces the programs that handle SIGCHLD, SIGIO or the signal of a timer that they set. In the temporary cluster
     /// of a hunt or of `run`, this setting acts like ``all``.
     case on

@@ -1,5 +1,5 @@
 /// The addresses of a cluster with `hosts: separate`: 1,024 in a row in 127/8, of which node N has the Nth.
-package struct HostBlock: Hashable, Sendable {
+package struct HostBlock: Codable, Hashable, Sendable {
     private static let size: UInt32 = 1_024
     /// Leaves out 127.0.0.0/16, where people and systems choose addresses by hand, and the block of copies.
     private static let range: Range<UInt32> = 0x7F02_0000..<0x7FFF_0000

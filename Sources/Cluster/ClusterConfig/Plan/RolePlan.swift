@@ -37,7 +37,7 @@ package struct RolePlan: Equatable, Sendable {
 }
 
 /// The role that a node has for life.
-package struct NodeRole: Hashable, Sendable {
+package struct NodeRole: Codable, Hashable, Sendable {
     package let name: String
     /// The node's number within the role, from 1.
     package let index: Int

@@ -15,7 +15,10 @@ import Posix
 
 /// Keeps the processes of a copy within it. The command creates the enclosure and saves its description; the copy's
 /// daemon builds the same enclosure from that file.
-package struct Enclosure: Sendable {
+package struct Enclosure: Codable, Sendable {
+    /// Each process makes its own barrier.
+    private enum CodingKeys: CodingKey { case root, originals, aliases, seal, loopbackPort, hasClient }
+
     private static let fileName = "enclosure.json"
     private static let limitInBytes = 16 << 20
     private static let coverageVariable = "COVERAGE_PROCESS_CONFIG"
@@ -63,26 +66,15 @@ package struct Enclosure: Sendable {
                 contents.surroundings
             )
         }
-        let description: JSONValue = [
-            "originals": .strings(originals), "aliases": .array(aliases.map { .strings([$0.key, $0.value]) }),
-            "seal": seal?.json ?? .null, "loopback": .optional(loopbackPort, JSONValue.integer),
-            "client": .bool(hasClient),
-        ]
-        try File.create("\(root)/\(Self.fileName)", with: description.bytes(), mode: 0o600)
+        try File.create("\(root)/\(Self.fileName)", with: encoded.bytes(), mode: 0o600)
     }
 
     /// Makes the same enclosure as the command has made.
     package init(describedIn root: String) throws(SystemCallError) {
         let path = "\(root)/\(Self.fileName)"
         let bytes = try File.read(path, limitInBytes: Self.limitInBytes)
-        self.root = root
-        do throws(DocumentError) {
-            let fields = try FieldReader(parsing: bytes)
-            originals = try fields.strings("originals")
-            aliases = try fields.lists("aliases").reduce(into: [:]) { $0[$1.first ?? ""] = $1.last }
-            loopbackPort = try fields.optionalInteger("loopback").flatMap(UInt16.init(exactly:))
-            hasClient = try fields.bool("client")
-            if fields.has("seal") { seal = try Seal(try fields.object("seal")) }
+        do {
+            try self.init(decodingText: bytes)
         } catch {
             throw .damaged(path)
         }

@@ -2,8 +2,8 @@ import ClusterConfig
 import Posix
 
 /// What `allow_outside` leaves open in a ``Seal``.
-package struct Openings: Equatable, Sendable {
-    struct Address: Equatable, Sendable {
+package struct Openings: Codable, Equatable, Sendable {
+    struct Address: Codable, Equatable, Sendable {
         /// With port 0; nil for every host.
         let host: SocketAddress?
         /// Nil for every port.

@@ -11,7 +11,7 @@ import Posix
 // The kernel guards the files, with a `WriteBarrier`. The `SealGate` of the target WireCalls guards the sockets.
 
 /// Keeps processes from changing any file, and from reaching any socket, that is not their cluster's.
-package struct Seal: Equatable, Sendable {
+package struct Seal: Codable, Equatable, Sendable {
     /// The seal's own folder, which the processes may change. It holds their private folders and the refusals.
     package let folder: String
     /// The directory of the cluster whose sockets the processes may reach.

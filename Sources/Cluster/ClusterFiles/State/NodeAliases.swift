@@ -5,7 +5,7 @@ import JSON
 import Supervision
 
 /// The further names and ports that lead to a node, besides `node-N` and its own address.
-package struct NodeAliases: Equatable, Sendable {
+package struct NodeAliases: Codable, Equatable, Sendable {
     package var role: NodeRole?
     /// What `gethostname` returns in the node; nil for the machine's name.
     package var hostName: String?

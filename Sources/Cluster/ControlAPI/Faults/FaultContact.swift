@@ -1,7 +1,7 @@
 /// Something that a fault has done to the traffic from one node to another: an element of `met` in the answer to
 /// `PUT /v1/faults`.
-package struct FaultContact: Hashable, Sendable {
-    package enum Effect: String, CaseIterable, Sendable {
+package struct FaultContact: Codable, Hashable, Sendable {
+    package enum Effect: String, CaseIterable, Codable, Sendable {
         /// A connection was closed, a dial was refused or left hanging, or a datagram was dropped. The sender of a
         /// connection is the node that has dialled.
         case cut
@@ -26,12 +26,8 @@ package struct FaultContact: Hashable, Sendable {
 
     /// Returns the contacts in the answer to `PUT` or `DELETE /v1/faults`.
     package static func list(inAnswer bytes: [UInt8]) throws(DocumentError) -> [FaultContact] {
-        try list(in: FieldReader(parsing: bytes))
-    }
-
-    /// Returns the member `met`; empty if it is missing.
-    package static func list(in document: FieldReader) throws(DocumentError) -> [FaultContact] {
-        document.has("met") ? try document.objects("met").map(FaultContact.init) : []
+        let document = try FieldReader(parsing: bytes)
+        return document.has("met") ? try document.objects("met").map(FaultContact.init) : []
     }
 }
 

@@ -1,5 +1,10 @@
 import JSON
 
+extension Faults: Codable {
+    package init(from decoder: any Decoder) throws { try self.init(try FieldReader(JSONValue(from: decoder))) }
+    package func encode(to encoder: any Encoder) throws { try json.encode(to: encoder) }
+}
+
 /// Converts the faults from and to a ``FaultsDocument``.
 extension Faults {
     /// The most directions of links with a fault.

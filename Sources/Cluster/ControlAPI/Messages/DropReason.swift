@@ -1,5 +1,5 @@
 /// Why the network has dropped a packet without any fault. The numbers take four bits in a ``MessageBatch``.
-package enum DropReason: UInt8, Error, CaseIterable, Sendable {
+package enum DropReason: UInt8, Codable, Error, CaseIterable, Sendable {
     case unsolicited = 1
     case innerAddress
     case noMapping

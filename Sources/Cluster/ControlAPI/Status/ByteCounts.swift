@@ -1,7 +1,7 @@
 import JSON
 
 /// The bytes that a node has sent and received. A lost message counts as sent, and not as received.
-package struct ByteCounts: Equatable, Sendable {
+package struct ByteCounts: Codable, Equatable, Sendable {
     package var sent: Int
     package var received: Int
 
@@ -17,7 +17,7 @@ package struct ByteCounts: Equatable, Sendable {
 }
 
 /// The bytes that one node has exchanged with each of its present and former peers.
-package struct PeerTraffic: Equatable, Sendable {
+package struct PeerTraffic: Codable, Equatable, Sendable {
     private var counts: [String: ByteCounts] = [:]
 
     package init() {}

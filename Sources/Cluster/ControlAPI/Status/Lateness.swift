@@ -3,7 +3,7 @@ import Basics
 /// How well this machine has kept the times of the network: the member `lateness` of the status.
 ///
 /// The figures only grow while a daemon runs, so two of them tell what has happened in between.
-package struct Lateness: Equatable, Sendable {
+package struct Lateness: Codable, Equatable, Sendable {
     /// A message is late if it misses its time by more than this, and by more than a twentieth of its latency.
     private static let tolerance = Duration.milliseconds(2)
     /// Less lateness than this in all is not worth a complaint: an idle machine has such hiccups, too.

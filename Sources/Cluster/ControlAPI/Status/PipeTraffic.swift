@@ -1,5 +1,5 @@
 /// What nodes that speak Maelstrom's protocol have sent: the member `maelstrom` of the status.
-package struct PipeTraffic: Equatable, Sendable {
+package struct PipeTraffic: Codable, Equatable, Sendable {
     /// The messages that have a client at neither end, lost ones included.
     package private(set) var messages: Int
     /// The answers of seq-kv that its newest state would not have given.

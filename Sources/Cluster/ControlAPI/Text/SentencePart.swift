@@ -4,7 +4,7 @@ import JSON
 ///
 /// A process that does not know the labels of the nodes sends a sentence as a list of parts. The receiver can then put
 /// the labels in without searching the text.
-package enum SentencePart: Hashable, Sendable {
+package enum SentencePart: Codable, Hashable, Sendable {
     case text(String)
     /// A node, given as `node-3`.
     case node(String)

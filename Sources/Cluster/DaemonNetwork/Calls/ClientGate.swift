@@ -21,7 +21,7 @@ final class ClientGate: EventSource {
                 guard case (let packet, let descriptor?)? = try service.receive() else { return }
                 let socket = FileDescriptor(owning: descriptor)
                 let answer = try gate.carry(try ClientLinkRequest(parsing: packet), on: socket)
-                try service.send(answer?.bytes ?? ClientLinkRequest.declined)
+                try service.send(answer.encoded.bytes())
             }
             gate.connector.loop.deregister(self)
         }
@@ -54,7 +54,7 @@ final class ClientGate: EventSource {
         var answer = ClientLinkRequest.Answer()
         if let payload = request.payload {
             guard let route = try request.enterRoute(from: socket, connector.book) else { return nil }
-            wire.send(.datagram(route: route.json, payload))
+            wire.send(.datagram(route: route.encoded, payload))
             return answer
         }
         guard let dial = try request.dial(from: socket, connector.book) else { return nil }

@@ -250,7 +250,7 @@ extension NodeCalls: NodeTraffic {
             all.connector.contacts.cut(from: node, to: to)
             return false
         }
-        wire.send(.datagram(route: route.json, Array(payload)))
+        wire.send(.datagram(route: route.encoded, Array(payload)))
         leaveToWire()
         return false
     }

@@ -57,7 +57,7 @@ final class WireSupervisor {
 
     /// Keeps the address book of the wire process equal to the daemon's.
     func share(_ change: BookChange) {
-        if sharesBook { process.send(.book(change.json)) }
+        if sharesBook { process.send(.book(change.encoded)) }
     }
 
     func shareBook() {

@@ -1,5 +1,5 @@
 /// Where a node is in the network, and how it is connected. Unlike a fault, this stays when the cluster is healed.
-package struct NetworkPlace: Equatable, Sendable {
+package struct NetworkPlace: Codable, Equatable, Sendable {
     /// The range of an uplink or a downlink, in bytes per second.
     package static let rates = 100...1_000_000_000_000
 
@@ -28,7 +28,7 @@ package struct NetworkPlace: Equatable, Sendable {
 }
 
 /// The four kinds of NAT that RFC 3489, section 5, names.
-package enum NATKind: String, CaseIterable, Sendable {
+package enum NATKind: String, CaseIterable, Codable, Sendable {
     case fullCone = "full-cone"
     case restricted
     case portRestricted = "port-restricted"
@@ -36,7 +36,7 @@ package enum NATKind: String, CaseIterable, Sendable {
 }
 
 /// The places between which round trips are known, in the order in which `regions: world` gives them to the nodes.
-package enum Region: String, CaseIterable, Sendable {
+package enum Region: String, CaseIterable, Codable, Sendable {
     case frankfurt, virginia, singapore, california
     case saoPaulo = "sao-paulo"
     case tokyo, sydney, johannesburg

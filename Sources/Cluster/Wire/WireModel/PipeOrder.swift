@@ -2,7 +2,7 @@ import ControlAPI
 import JSON
 
 /// Tells the wire process about a new process that speaks Maelstrom's protocol. The order carries the two pipes.
-package struct PipeOrder: Equatable, Sendable {
+package struct PipeOrder: Codable, Equatable, Sendable {
     package let node: Int
     package let pid: Int
     /// The numbers of all nodes, in ascending order.
@@ -14,23 +14,5 @@ package struct PipeOrder: Equatable, Sendable {
 
     package init(node: Int, pid: Int, members: [Int], address: String, plan: JSONValue) {
         (self.node, self.pid, self.members, self.address, self.plan) = (node, pid, members, address, plan)
-    }
-
-    init(_ fields: FieldReader) throws(DocumentError) {
-        self.init(
-            node: try fields.integer("node"),
-            pid: try fields.integer("pid"),
-            members: try fields.integers("members"),
-            address: try fields.string("address"),
-            plan: fields.json("plan") ?? .null
-        )
-    }
-
-    var json: JSONValue {
-        [
-            "type": "pipes", "node": .integer(node), "pid": .integer(pid),
-            "members": .array(members.map(JSONValue.integer)),
-            "address": .string(address), "plan": plan,
-        ]
     }
 }

@@ -1,5 +1,5 @@
 /// The protocol of a connection, as far as the relay understands it.
-package enum StreamProtocol: String, Sendable {
+package enum StreamProtocol: String, Codable, Sendable {
     case webSocket = "websocket"
     case http
     /// Lines of text or JSON.

@@ -1,7 +1,7 @@
 import ControlAPI
 
 /// Describes a message that the wire is to hold, so that a fault can begin at that very moment.
-package struct Trap: Equatable, Sendable {
+package struct Trap: Codable, Equatable, Sendable {
     /// The daemon's number for the trap. Names would not do, because a client may reuse one while a report is on its way.
     package private(set) var id: Int
     /// The message's type, sender and receiver; nil for any.
@@ -34,20 +34,6 @@ package struct Trap: Equatable, Sendable {
 
     fileprivate func matches(_ other: UnsafeRawBufferPointer, on link: LinkDirection) -> Bool {
         (from ?? link.from) == link.from && (to ?? link.to) == link.to && type.map(other.isType) ?? true
-    }
-}
-
-extension Trap: APIDocument {
-    package static var blank: Self { Trap(id: 0) }
-
-    package mutating func declareFields(_ fields: inout FieldCoder) {
-        fields.required("id", &id, .largeCount)
-        fields.optional("type", &type, .text)
-        fields.optional("from", &from, .text)
-        fields.optional("to", &to, .text)
-        fields.required("nth", &nth, .count)
-        fields.required("half", &deliversHalf, .flag)
-        fields.required("all", &holdsAll, .flag)
     }
 }
 

@@ -2,7 +2,7 @@ import ControlAPI
 import JSON
 
 /// What the daemon tells the wire process. Descriptors travel with the message.
-package enum WireOrder: Equatable, Sendable {
+package enum WireOrder: Codable, Equatable, Sendable {
     /// Keep this duplicate of the descriptor at which calls of a node's processes arrive (`pid` is the first of them),
     /// and answer them while no daemon runs. A second descriptor leads to the daemon's `FirstCall`.
     case keepCalls(node: String, pid: Int)
@@ -25,7 +25,7 @@ package enum WireOrder: Equatable, Sendable {
     case forgetPipes
     /// Replace the current faults, and report ``WireReport/met(revision:_:)`` if they affected any traffic.
     case faults(Faults)
-    /// Hold a message, and report ``WireReport/sprung(trap:from:to:type:summary:)``. A trap ends with the daemon that has set it.
+    /// Hold a message, and report ``WireReport/sprung(trap:from:to:messageType:summary:)``. A trap ends with the daemon that has set it.
     case trap(Trap)
     /// Let the trap's message go on, or stop waiting for one.
     case release(trap: Int)
@@ -59,69 +59,19 @@ package enum WireOrder: Equatable, Sendable {
             return
         }
         if bytes.first == Self.datagramMark, let end = bytes.firstIndex(of: 0) {
-            let route = try FieldReader(parsing: bytes[1..<end]).json("route")
-            self = .datagram(route: route ?? .null, Array(bytes[(end + 1)...]))
+            self = .datagram(route: try JSONValue(decodingText: bytes[1..<end]), Array(bytes[(end + 1)...]))
             return
         }
-        let fields = try FieldReader(parsing: bytes)
-        switch try fields.string("type") {
-        case "receive-calls": self = .receiveCalls(pid: try fields.integer("pid"))
-        case "holding": self = .holding(pid: try fields.integer("pid"), call: try fields.unsigned("call"))
-        case "book": self = .book(fields.json("change") ?? .null)
-        case "keep-calls": self = .keepCalls(node: try fields.string("node"), pid: try fields.integer("pid"))
-        case "relay":
-            self = .relay(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
-        case "pipes": self = .pipes(try PipeOrder(fields))
-        case "forget-pipes": self = .forgetPipes
-        case "faults": self = .faults(try Faults(try fields.object("faults")))
-        case "trap": self = .trap(try Trap(try fields.object("trap")))
-        case "release": self = .release(trap: try fields.id())
-        case "watched": self = .watched(try fields.bool("watched"))
-        case "sync": self = .sync(request: try fields.integer("request"))
-        case "report-traffic": self = .reportTraffic
-        case "forget-traffic": self = .forgetTraffic(node: try fields.string("node"))
-        case "publish":
-            self = .publish(ports: try fields.integers("ports"), privatePorts: try fields.integers("private"))
-        case "end": self = .end
-        default: throw fields.bad("type", "an order that this release knows")
-        }
+        try self.init(decodingText: bytes)
     }
 
     package var bytes: [UInt8] {
-        let document: JSONValue
         switch self {
         case .answering(let pid, let call):
-            return [Self.answeringMark] + (0..<4).map { UInt8(truncatingIfNeeded: pid >> ($0 * 8)) }
+            [Self.answeringMark] + (0..<4).map { UInt8(truncatingIfNeeded: pid >> ($0 * 8)) }
                 + (0..<8).map { UInt8(truncatingIfNeeded: call >> ($0 * 8)) }
-        case .datagram(let route, let payload):
-            return [Self.datagramMark] + (["route": route] as JSONValue).bytes(.compact) + [0] + payload
-        case .keepCalls(let node, let pid):
-            document = ["type": "keep-calls", "node": .string(node), "pid": .integer(pid)]
-        case .receiveCalls(let pid): document = ["type": "receive-calls", "pid": .integer(pid)]
-        case .holding(let pid, let call): document = ["type": "holding", "pid": .integer(pid), "call": .integer(call)]
-        case .book(let change): document = ["type": "book", "change": change]
-        case .relay(let id, let from, let to):
-            document = ["type": "relay", "id": .integer(id), "from": .string(from), "to": .string(to)]
-        case .pipes(let order): document = order.json
-        case .forgetPipes: document = ["type": "forget-pipes"]
-        case .faults(let faults): document = ["type": "faults", "faults": faults.json]
-        case .trap(let trap): document = ["type": "trap", "trap": trap.json]
-        case .release(let id): document = ["type": "release", "id": .integer(id)]
-        case .watched(let isWatched): document = ["type": "watched", "watched": .bool(isWatched)]
-        case .sync(let request): document = ["type": "sync", "request": .integer(request)]
-        case .reportTraffic: document = ["type": "report-traffic"]
-        case .forgetTraffic(let node): document = ["type": "forget-traffic", "node": .string(node)]
-        case .publish(let ports, let privatePorts):
-            document = [
-                "type": "publish", "ports": .array(ports.map(JSONValue.integer)),
-                "private": .array(privatePorts.map(JSONValue.integer)),
-            ]
-        case .end: document = ["type": "end"]
+        case .datagram(let route, let payload): [Self.datagramMark] + route.bytes() + [0] + payload
+        default: encoded.bytes()
         }
-        return document.bytes(.compact)
     }
-}
-
-extension FieldReader {
-    func id() throws(DocumentError) -> Int { try integer("id", in: 0...Int.max) }
 }

@@ -2,12 +2,12 @@ import ControlAPI
 import JSON
 
 /// What the wire process tells the daemon.
-package enum WireReport: Equatable, Sendable {
+package enum WireReport: Codable, Equatable, Sendable {
     /// The first message to every daemon. What the wire process has kept from an earlier one follows.
     ///
     /// A daemon has to end a wire process with another ``Version/compatibility``. So this report, ``complete`` and
-    /// ``WireOrder/end`` keep their form in all versions.
-    case hello(compatibility: Int, pid: Int)
+    /// ``WireOrder/end`` keep their form in all versions. Version 0.29 sends no `compatibility`.
+    case hello(compatibility: Int?, pid: Int)
     /// Returned to a later daemon: the descriptor of ``WireOrder/keepCalls(node:pid:)``.
     case calls(node: String, pid: Int)
     /// A call that the daemon is to answer, as the bytes of an `InterceptedCall`.
@@ -37,7 +37,7 @@ package enum WireReport: Equatable, Sendable {
     /// The wire process has recognised the protocol of a connection.
     case speaks(id: Int, StreamProtocol)
     /// A trap holds a message.
-    case sprung(trap: Int, from: String, to: String, type: String, summary: String)
+    case sprung(trap: Int, from: String, to: String, messageType: String, summary: String)
     /// What the faults had affected when those with this revision replaced them.
     case met(revision: Int, [FaultContact])
     /// The nodes that send each other the same transactions without end; empty once their connections have closed.
@@ -60,91 +60,15 @@ package enum WireReport: Equatable, Sendable {
             self = .call(pid: bytes[1..<5].reversed().reduce(0) { $0 << 8 | Int($1) }, Array(bytes[5...]))
             return
         }
-        let fields = try FieldReader(parsing: bytes)
-        switch try fields.string("type") {
-        case "hello":
-            let compatibility = try fields.optionalInteger("compatibility") ?? 0
-            self = .hello(compatibility: compatibility, pid: try fields.integer("pid"))
-        case "calls": self = .calls(node: try fields.string("node"), pid: try fields.integer("pid"))
-        case "answering": self = .answering(pid: try fields.integer("pid"), call: try fields.unsigned("call"))
-        case "cannot-receive": self = .cannotReceive(pid: try fields.integer("pid"))
-        case "book": self = .book(fields.json("change") ?? .null)
-        case "datagrams":
-            let (from, to) = (try fields.string("from"), try fields.string("to"))
-            self = .sendsDatagrams(from: from, to: to, areTyped: try fields.bool("typed"))
-        case "overflowed":
-            let (from, to) = (try fields.string("from"), try fields.string("to"))
-            let atUplink = try fields.bool("uplink")
-            let atDownlink = try fields.bool("downlink")
-            let reason: DropReason? = atUplink ? .uplinkFull : atDownlink ? .downlinkFull : nil
-            self = .overflowed(from: from, to: to, count: try fields.integer("count"), reason: reason)
-        case "lateness": self = .lateness(try Lateness(try fields.object("lateness")))
-        case "relaying":
-            self = .relaying(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
-        case "complete": self = .complete
-        case "synced": self = .synced(request: try fields.integer("request"))
-        case "traffic":
-            var nodes: [String: PeerTraffic] = [:]
-            for node in try fields.objects("nodes") { nodes[try node.string("name")] = try PeerTraffic(in: node) }
-            self = .traffic(nodes)
-        case "closed": self = .closed(id: try fields.id())
-        case "sprung":
-            let (from, to) = (try fields.string("from"), try fields.string("to"))
-            let (type, summary) = (try fields.string("message"), try fields.string("summary"))
-            self = .sprung(trap: try fields.id(), from: from, to: to, type: type, summary: summary)
-        case "met":
-            self = .met(revision: try fields.integer("revision", in: 0...Int.max), try FaultContact.list(in: fields))
-        case "piped", "mistake", "carried": self = .pipes(try PipeReport(fields))
-        case "loop": self = .loop(senders: try fields.strings("senders"))
-        case "speaks":
-            guard let form = StreamProtocol(rawValue: try fields.string("form")) else {
-                throw fields.bad("form", "a protocol that this release knows")
-            }
-            self = .speaks(id: try fields.id(), form)
-        default: throw fields.bad("type", "a report that this release knows")
-        }
+        try self.init(decodingText: bytes)
     }
 
     package var bytes: [UInt8] {
-        let document: JSONValue
         switch self {
-        case .messages(let batch): return [Self.messagesMark] + batch
-        case .hello(let compatibility, let pid):
-            document = ["type": "hello", "compatibility": .integer(compatibility), "pid": .integer(pid)]
-        case .calls(let node, let pid): document = ["type": "calls", "node": .string(node), "pid": .integer(pid)]
+        case .messages(let batch): [Self.messagesMark] + batch
         case .call(let pid, let call):
-            return [Self.callMark] + (0..<4).map { UInt8(truncatingIfNeeded: pid >> ($0 * 8)) } + call
-        case .answering(let pid, let call):
-            document = ["type": "answering", "pid": .integer(pid), "call": .integer(call)]
-        case .cannotReceive(let pid): document = ["type": "cannot-receive", "pid": .integer(pid)]
-        case .book(let change): document = ["type": "book", "change": change]
-        case .sendsDatagrams(let from, let to, let areTyped):
-            document = ["type": "datagrams", "from": .string(from), "to": .string(to), "typed": .bool(areTyped)]
-        case .overflowed(let from, let to, let count, let reason):
-            document = [
-                "type": "overflowed", "from": .string(from), "to": .string(to), "count": .integer(count),
-                "uplink": .bool(reason == .uplinkFull), "downlink": .bool(reason == .downlinkFull),
-            ]
-        case .lateness(let lateness): document = ["type": "lateness", "lateness": lateness.json]
-        case .relaying(let id, let from, let to):
-            document = ["type": "relaying", "id": .integer(id), "from": .string(from), "to": .string(to)]
-        case .complete: document = ["type": "complete"]
-        case .synced(let request): document = ["type": "synced", "request": .integer(request)]
-        case .traffic(let nodes):
-            document = ["type": "traffic", "nodes": .array(nodes.map { ["name": .string($0), "traffic": $1.json] })]
-        case .closed(let id): document = ["type": "closed", "id": .integer(id)]
-        case .sprung(let id, let from, let to, let type, let summary):
-            document = [
-                "type": "sprung", "id": .integer(id), "from": .string(from), "to": .string(to),
-                "message": .string(type), "summary": .string(summary),
-            ]
-        case .met(let revision, let contacts):
-            document = ["type": "met", "revision": .integer(revision), "met": .array(contacts.map(\.json))]
-        case .pipes(let report): document = report.json
-        case .loop(let senders): document = ["type": "loop", "senders": .array(senders.map(JSONValue.string))]
-        case .speaks(let id, let form):
-            document = ["type": "speaks", "id": .integer(id), "form": .string(form.rawValue)]
+            [Self.callMark] + (0..<4).map { UInt8(truncatingIfNeeded: pid >> ($0 * 8)) } + call
+        default: encoded.bytes()
         }
-        return document.bytes(.compact)
     }
 }

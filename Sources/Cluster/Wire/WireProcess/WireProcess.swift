@@ -69,7 +69,7 @@ package final class WireProcess: EventSource {
         loop.busyPollTime = RelayLimits.busyPollTime
         super.init()
         loop.endOfTurn = { [unowned self] in pipes?.flush() }
-        book.changed = { [unowned self] in report(.book($0.json)) }
+        book.changed = { [unowned self] in report(.book($0.encoded)) }
         try loop.register(self.listener.rawValue, source: self, interest: .readable)
     }
 
@@ -123,7 +123,7 @@ package final class WireProcess: EventSource {
             report(.relaying(id: connection.id, from: link.from, to: link.to))
             if let form = connection.knownForm { report(.speaks(id: connection.id, form)) }
         }
-        for change in book.contents { report(.book(change.json)) }
+        for change in book.contents { report(.book(change.encoded)) }
         for link in datagramLinks.values { link.reportLink() }
         for node in pipes?.nodes ?? [] { node.reportState() }
         noteUnannouncedCall()
@@ -175,9 +175,9 @@ package final class WireProcess: EventSource {
                 kept[pid] = calls
                 firstCall = descriptors.take()
             case .receiveCalls(let pid): kept[pid]?.receive(true) ?? report(.cannotReceive(pid: pid))
-            case .book(let change): apply(try BookChange(change))
+            case .book(let change): apply(try BookChange(decoding: change))
             case .datagram(let route, let payload):
-                let route = try DatagramRoute(route)
+                let route = try DatagramRoute(decoding: route)
                 payload.withUnsafeBytes {
                     if carry($0, route) { datagrams(from: route.from, to: route.to).send($0, route) }
                 }
@@ -397,7 +397,9 @@ package final class WireProcess: EventSource {
 
     func report(_ caught: TrappedMessage, on link: LinkDirection) {
         for trap in caught.traps {
-            report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type, summary: caught.summary))
+            report(
+                .sprung(trap: trap.id, from: link.from, to: link.to, messageType: caught.type, summary: caught.summary)
+            )
         }
     }
 

@@ -104,7 +104,7 @@ import Testing
 
     @Test func aRefusalOfANodeArrivesWithItsNodeAsAValue() throws {
         let refusal = APIError(.unknownCursor, "\(node: "node-2") has no cursor \("node-1")")
-        guard case .refused(let read) = try PoolAnswer(FieldReader(parsing: PoolAnswer.refused(refusal).json.bytes()))
+        guard case .refused(let read) = try PoolAnswer(decoding: PoolAnswer.refused(refusal).encoded)
         else { throw refusal }
         #expect(read == refusal)
         #expect(read.message.text(with: shop) == "web-1 has no cursor node-1")

@@ -16,9 +16,9 @@ import Supervision
 /// A copy has the same addresses as its cluster would, but other actual ports, from its ``PortMap``. So the kernel treats
 /// wildcards and families as it would in the cluster, and both can run at once. Another address with the same port
 /// would not do: a node of the cluster that listens on all addresses would block the port, or get the copy's connections.
-package struct Loopback: Equatable {
+package struct Loopback: Codable, Equatable {
     /// A temporary copy of a cluster.
-    package struct Copy: Equatable {
+    package struct Copy: Codable, Equatable {
         let ports: PortMap
         /// A port of the machine that stays closed. Ports that nobody has in the copy lead there.
         let closedPort: UInt16

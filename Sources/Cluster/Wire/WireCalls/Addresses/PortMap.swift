@@ -4,7 +4,10 @@ import Posix
 ///
 /// The command, the daemon and the wire process each have a map, and any of them may need a port first. So the entries
 /// are symbolic links, which are created atomically: `port-4001` leads to 20017, and `actual-20017` back to 4001.
-final class PortMap {
+final class PortMap: Codable {
+    /// Other processes find the assignments in the folder.
+    private enum CodingKeys: CodingKey { case folder }
+
     /// How many ports a process assigns for good. Later ones are reused once their sockets are closed, so that a program
     /// that binds a random port in each life does not use up the machine's.
     static let maxLasting = 256

@@ -1,12 +1,10 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
-import JSON
 import Posix
 
 /// What ``TestCalls`` knows of a copy.
-package struct TestedCopy {
+package struct TestedCopy: Codable {
     /// The loopback as a test sees it.
     let loopback: Loopback
     let directory: String
@@ -29,32 +27,6 @@ package struct TestedCopy {
         self.directory = directory
         self.original = original
         self.translatesPorts = translatesPorts
-    }
-
-    init(parsing bytes: [UInt8]) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        guard case .loopback(let loopback) = try BookChange(fields.json("loopback") ?? nil) else {
-            throw fields.bad("loopback", "a loopback")
-        }
-        self.init(
-            loopback,
-            in: try fields.string("directory"),
-            of: try fields.string("original"),
-            translatesPorts: try fields.bool("translates")
-        )
-        if fields.has("seal") { seal = try Seal(try fields.object("seal")) }
-        movedPorts = try fields.publishedPorts()
-        clientOf = try fields.optional("client_of", fields.string)
-        signalGuard = try fields.optional("signal_guard", fields.string).flatMap(SignalGuardPolicy.init) ?? .on
-    }
-
-    package var json: JSONValue {
-        [
-            "loopback": BookChange.loopback(loopback).json, "original": .string(original),
-            "directory": .string(directory), "published": .publishedPorts(movedPorts),
-            "translates": .bool(translatesPorts), "client_of": .optional(clientOf, JSONValue.string),
-            "signal_guard": .string(signalGuard.rawValue), "seal": seal?.json ?? .null,
-        ]
     }
 
     /// Whether an address that a client is meant to dial is also that of a running node of the user's.

@@ -31,7 +31,7 @@ final class ClientLink {
         do {
             let daemon = try LocalService(connectingTo: ClientLinkRequest.service(ofCopyIn: directory))
             try daemon.send(request.bytes, with: [socket.rawValue])
-            return try ClientLinkRequest.Answer(parsing: try daemon.receive()?.packet ?? [])
+            return try ClientLinkRequest.Answer?(decodingText: try daemon.receive()?.packet ?? [])
         } catch {
             book.remark(
                 "network faults were not applied to some of the client's traffic, because the daemon did not answer",

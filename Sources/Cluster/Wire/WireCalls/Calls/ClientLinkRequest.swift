@@ -6,7 +6,8 @@ import Supervision
 
 /// A dial or a datagram of the client, which a ``ClientLink`` sends to the daemon.
 package struct ClientLinkRequest {
-    package struct Answer {
+    /// The daemon answers nil if the target belongs to no node.
+    package struct Answer: Codable {
         /// The result of `connect`; nil if the kernel has to finish the call.
         package var result: InterceptedCall.Result?
         /// Where the daemon has connected the socket.
@@ -14,9 +15,6 @@ package struct ClientLinkRequest {
 
         package init() {}
     }
-
-    /// The answer if the target belongs to no node.
-    package static let declined = (["taken": false] as JSONValue).bytes()
 
     let dialled: SocketAddress
     /// The actual address.
@@ -62,38 +60,13 @@ package struct ClientLinkRequest {
 }
 
 /// The addresses travel as JSON. A zero byte and the payload follow for a datagram.
-extension ClientLinkRequest {
+extension ClientLinkRequest: Codable {
+    private enum CodingKeys: CodingKey { case dialled, target }
+
     package init(parsing bytes: [UInt8]) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes.prefix { $0 != 0 })
-        let wanted = try fields.address("dialled")
-        dialled = try fields.bool("mapped") ? wanted.mapped(like: SocketAddress.IPFamily.ipv6.any) : wanted
-        target = try fields.address("target")
+        try self.init(decodingText: bytes.prefix { $0 != 0 })
         payload = bytes.firstIndex(of: 0).map { Array(bytes[($0 + 1)...]) }
     }
 
-    var bytes: [UInt8] {
-        let addresses: JSONValue = [
-            "dialled": .address(dialled.unmapped), "mapped": .bool(dialled != dialled.unmapped),
-            "target": .address(target),
-        ]
-        return addresses.bytes(.compact) + (payload.map { [0] + $0 } ?? [])
-    }
-}
-
-extension ClientLinkRequest.Answer {
-    /// Returns nil for ``ClientLinkRequest/declined``.
-    init?(parsing bytes: [UInt8]) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        guard try fields.bool("taken") else { return nil }
-        result = try fields.optionalInteger("errno").map { $0 == 0 ? .success : .failure(code: Int32(clamping: $0)) }
-        peer = try fields.optional("peer", fields.address)
-    }
-
-    package var bytes: [UInt8] {
-        let code: Int32? = result.map { if case .failure(let code) = $0 { code } else { 0 } }
-        let document: JSONValue = [
-            "taken": true, "errno": .optional(code, JSONValue.integer), "peer": .optional(peer, JSONValue.address),
-        ]
-        return document.bytes(.compact)
-    }
+    var bytes: [UInt8] { encoded.bytes() + (payload.map { [0] + $0 } ?? []) }
 }

@@ -1,10 +1,9 @@
 import ControlAPI
-import JSON
 import Posix
 import Supervision
 
 /// The way of a datagram from one node to another.
-package struct DatagramRoute: Equatable, Sendable {
+package struct DatagramRoute: Codable, Equatable, Sendable {
     package let from: Int
     /// The sender itself if the datagram leaves its NAT for a program that is no node.
     package let to: Int
@@ -85,33 +84,5 @@ extension DatagramRoute {
         if !loopback.isPlain { redirect(to: destination) }
         // The client's variables name the actual ports, so it expects its answers from there.
         if to == NodeName.clientNumber, destination.binding?.peer == nil { self.source = actual }
-    }
-
-    package init(_ json: JSONValue) throws(DocumentError) {
-        let fields = try FieldReader(json)
-        self.init(
-            from: try fields.integer("from"),
-            to: try fields.integer("to"),
-            source: try fields.address("source"),
-            actualSource: try fields.address("actual"),
-            destination: try fields.address("destination"),
-            hasReceiver: try fields.bool("received"),
-            isSent: try fields.bool("sent")
-        )
-        if fields.has("crossing") { crossing = try Crossing(try fields.object("crossing")) }
-        guard fields.has("hops") else { return }
-        header = Datagram.Header(
-            hopLimit: Int32(try fields.integer("hops", in: -1...255)),
-            trafficClass: Int32(try fields.integer("class", in: -1...255))
-        )
-    }
-
-    package var json: JSONValue {
-        [
-            "from": .integer(from), "to": .integer(to), "source": .address(source), "actual": .address(actualSource),
-            "destination": .address(destination), "received": .bool(hasReceiver), "sent": .bool(isSent),
-            "hops": .optional(header?.hopLimit, JSONValue.integer),
-            "class": .optional(header?.trafficClass, JSONValue.integer), "crossing": crossing?.json ?? .null,
-        ]
     }
 }

@@ -85,7 +85,7 @@ package final class TestCalls {
     /// - Returns: the connection. It gets a packet once the copy counts, and then one for each remark.
     package static func offer(_ copy: TestedCopy, at name: String) throws(SystemCallError) -> LocalService {
         let service = try LocalService(connectingTo: service(at: name))
-        try service.send(copy.json.bytes())
+        try service.send(copy.encoded.bytes())
         return service
     }
 
@@ -128,7 +128,7 @@ package final class TestCalls {
         }
         // A copy that is not understood ends its connection, which tells its command.
         let isNew = client.copy == nil
-        client.copy = try? TestedCopy(parsing: packet)
+        client.copy = try? TestedCopy(decodingText: packet)
         guard let copy = client.copy, (try? client.service.send([0])) != nil else {
             return clients.removeAll { $0 === client }
         }

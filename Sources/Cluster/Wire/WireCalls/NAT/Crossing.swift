@@ -1,10 +1,8 @@
-import ControlAPI
-import JSON
 import Posix
 import Supervision
 
 /// The published addresses of a packet that crosses a NAT or a firewall, at its sender, its receiver or both.
-package struct Crossing: Equatable, Sendable {
+package struct Crossing: Codable, Equatable, Sendable {
     let from: Int
     /// Nil for a program of this machine that is no node.
     let to: Int?
@@ -25,24 +23,6 @@ package struct Crossing: Equatable, Sendable {
 
     /// Returns whether two packets travel between the same two ports, in opposite directions.
     package func opposes(_ other: Crossing) -> Bool { source == other.target && target == other.source }
-}
-
-extension Crossing {
-    init(_ fields: FieldReader) throws(DocumentError) {
-        from = try fields.integer("from")
-        to = try fields.optionalInteger("to")
-        inner = try fields.address("inner")
-        source = try fields.address("source")
-        target = try fields.address("target")
-        innerTarget = try fields.address("inner_target")
-    }
-
-    var json: JSONValue {
-        [
-            "from": .integer(from), "to": .optional(to, JSONValue.integer), "inner": .address(inner),
-            "source": .address(source), "target": .address(target), "inner_target": .address(innerTarget),
-        ]
-    }
 }
 
 extension SocketBook {

@@ -146,7 +146,7 @@ extension SocketBook {
         book.record(.boundUnixSocket(node: 3, path: "/run/a"))
         book.remark("a remark", on: [3])
         let other = SocketBook()
-        for change in book.contents { other.apply(try BookChange(change.json)) }
+        for change in book.contents { other.apply(try BookChange(decoding: change.encoded)) }
         #expect(other.loopback == book.loopback)
         #expect(other.sockets(of: 2) == book.sockets(of: 2))
         #expect(other.leads("127.0.0.1:2380") == book.leads("127.0.0.1:2380"))
@@ -158,7 +158,7 @@ extension SocketBook {
         let book = SocketBook.ofThree()
         book.remark([.node("node-3"), .text(" uses the name node-3 for a socket")], on: [3])
         let other = SocketBook()
-        for change in book.contents { other.apply(try BookChange(change.json)) }
+        for change in book.contents { other.apply(try BookChange(decoding: change.encoded)) }
         let sentence = try #require(other.remarks.first).sentence
         let labels = NodeLabels(entries: ["node-3": ("web", "web")], misnamedHosts: [:])
         #expect(sentence.plain == "node-3 uses the name node-3 for a socket")

@@ -374,7 +374,7 @@ private func frame(
         let reports: [WireReport] = [
             .hello(compatibility: 1, pid: 4), .calls(node: "node-1", pid: 77), .relaying(id: 1, from: "a", to: "b"),
             .complete, .synced(request: 9), .closed(id: 1), .speaks(id: 1, .lines), .messages([1, 2, 3]),
-            .sprung(trap: 1, from: "a", to: "b", type: "", summary: "message"), .call(pid: 70_000, [0, 1]),
+            .sprung(trap: 1, from: "a", to: "b", messageType: "", summary: "message"), .call(pid: 70_000, [0, 1]),
             .answering(pid: 7, call: .max),
             .pipes(.piped(pid: 7, members: [1, 3], isReady: true)),
             .pipes(.mistake(pid: 7, problem: "has said nothing", advice: "Flush", isCertain: false)),
@@ -385,7 +385,9 @@ private func frame(
         ]
         for report in reports { #expect(try WireReport(parsing: report.bytes) == report) }
         let old = try WireReport(parsing: Array(#"{"type":"hello","version":"1","pid":4}"#.utf8))
-        #expect(old == .hello(compatibility: 0, pid: 4))
+        #expect(old == .hello(compatibility: nil, pid: 4))
+        #expect(try WireReport(parsing: Array(#"{"type":"complete"}"#.utf8)) == .complete)
+        #expect(WireOrder.end.bytes == Array(#"{"type":"end"}"#.utf8))
         #expect(throws: DocumentError.self) { try WireOrder(parsing: []) }
         #expect(throws: DocumentError.self) { try WireReport(parsing: Array(#"{"type":"x"}"#.utf8)) }
     }

@@ -103,7 +103,7 @@ import WireModel
     }
 
     private static func sprung(_ summary: String) -> WireReport {
-        .sprung(trap: 7, from: "node-1", to: "node-2", type: "", summary: summary)
+        .sprung(trap: 7, from: "node-1", to: "node-2", messageType: "", summary: summary)
     }
 
     enum TrapEnd: CaseIterable { case release, deathOfDaemon, cut }
@@ -182,7 +182,7 @@ import WireModel
             let expected: [WireReport?] = [
                 .hello(compatibility: Version.compatibility, pid: Int(CurrentProcess.pid)),
                 .relaying(id: 1, from: "node-1", to: "node-2"), .speaks(id: 1, .lines),
-                .book(BookChange.loopback(Loopback()).json), .complete,
+                .book(BookChange.loopback(Loopback()).encoded), .complete,
             ]
             #expect(bench.reports.starts(with: expected))
         }

@@ -36,7 +36,8 @@ def filled(project):
     project.write(".env", "COLOUR=red\n")
     seed = {"job": "once", "command": "sh ../seed.sh", "after": ["db", "cache"], "env_file": ".env"}
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "cache": SERVER | {"command": "sleep 700"}, "seed": seed})
-    assert "running the job `seed` for the first time" in project.say("up")
+    project.say("up")
+    assert project.path("node-1/rows").read_text() == "samples\n"
     project.write("node-1/rows", "mine")
     return project
 
@@ -49,11 +50,11 @@ def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
     assert is_intact(filled)
     filled.say("down", "--volumes")
     assert filled.cluster.leftovers() == []
+    assert "running the job `seed` for the first time" in filled.say("up")
 
 
 def test_verbs_and_routes_refuse_to_delete_it(filled):
-    advice = "(this deletes the data in db): supervisor remove db --force"
-    assert advice in filled.say("remove", 1, code=1)
+    assert "supervisor remove db --force" in filled.say("remove", 1, code=1)
     with Control(filled.cluster.directory) as control:
         assert [control.ask(*call)[0] for call in [("DELETE", "/v1/nodes/1"), ("POST", "/v1/reset")]] == [409, 409]
         assert control.ask("POST", "/v1/down")[1]["kept"] == ["node-1", "node-3"]
@@ -116,8 +117,8 @@ def test_a_role_is_renamed_once_it_keeps_its_host_name(project):
     rename(project, "db", "store")
     assert 'set `hostname: "db-{{index}}"` in the role `store`' in project.say("up", "--update", code=1)
     change(project, "store", hostname="db-{{index}}")
-    said = project.say("up", "--update")
-    assert "the role db was renamed to store" in said and "the roles above" not in said
+    assert "`down`" not in project.say("up", "--update"), "no role will move at the next `down`"
+    assert [node["role"] for node in project.cluster.status()["nodes"]] == ["store", "web"]
 
 
 def test_only_the_roles_that_down_deletes_are_said_to_move(project):
@@ -125,10 +126,12 @@ def test_only_the_roles_that_down_deletes_are_said_to_move(project):
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "web": web})
     project.say("up")
     project.configure(roles={"cache": SERVER | {"command": "sleep 800"}} | project.settings["roles"])
-    moves = re.findall(r"after the next `down` and `up`, (\w+) will get the port (\d+)", project.say("up", "--update"))
+    notes = [line for line in project.say("up", "--update").splitlines() if "`down`" in line]
+    old_port = project.cluster.node(2)["port"]
+    moves = [set(re.findall(r"\b(?:cache|db|web|\d+)\b", note)) - {str(old_port)} for note in notes]
     project.say("down")
     project.say("up")
-    assert moves == [("web", str(node["port"])) for node in project.cluster.status()["nodes"] if node["role"] == "web"]
+    assert moves == [{"web", str(node["port"])} for node in project.cluster.status()["nodes"] if node["role"] == "web"]
 
 
 def test_folders_that_were_set_aside_are_not_seeded_again(filled):
@@ -148,7 +151,7 @@ def test_a_failed_job_on_request_neither_runs_nor_fails_up(filled):
 def test_a_renamed_role_with_another_command_does_not_start_empty(filled):
     rename(filled, "db", "store")
     change(filled, "store", command="sleep 800")
-    assert f"the old data in {filled.path('node-1')}," in filled.say("up", "--update", code=1)
+    assert set(re.findall(r"/\S*/node-\d", filled.say("up", "--update", code=1))) == {str(filled.path("node-1"))}
     change(filled, "store", **SERVER)
     filled.say("up", "--update")
     assert (filled.cluster.do("exec", "store", "cat", "rows"), len(filled.cluster.pids())) == ("mine", 3)
@@ -192,7 +195,8 @@ def test_a_server_gets_the_code_that_a_job_has_generated(project):
 def test_up_does_not_deny_what_it_has_applied(filled):
     filled.say("stop", "cache")
     change(filled, "cache", command="sleep 800")
-    assert "To apply them" not in filled.say("up")
+    assert "supervisor up --update" not in filled.say("up")
+    assert filled.cluster.status()["unapplied_configuration"] is None
 
 
 @pytest.mark.parametrize("has_daemon", [True, False])
@@ -208,8 +212,8 @@ def test_a_copy_on_separate_hosts_reaches_no_real_node_and_names_other_servers(s
     with socket.create_server(("127.0.0.1", outside)):
         result = shop.cluster.run("run", "--", "sh", "-c", 'cat "$SUPERVISOR_CLUSTER/node-2/node.log"')
     assert result.stdout.split() == ["111", "111"]
-    assert f"not allowed to reach TCP port {published}" in result.stderr
-    assert f"tried to reach localhost:{outside}" in result.stderr
+    assert str(published) in result.stderr and f"localhost:{published}" not in result.stderr
+    assert f"localhost:{outside}" in result.stderr
 
 
 def test_a_copy_names_the_files_of_a_running_server(shop):

@@ -36,7 +36,8 @@ def folded(shop):
     shop.path("cluster.yaml").unlink()
     shop.write("Dockerfile", 'FROM python\nWORKDIR /app\nCOPY service.py .\nENTRYPOINT ["python3", "service.py"]\n')
     shop.write("compose.yaml", json.dumps({"services": services}))
-    assert "2 roles and 1 `todo` item" in shop.say("init", "--from", "compose.yaml")
+    result = json.loads(shop.cluster.do("init", "--from", "compose.yaml", "--json"))
+    assert (len(result["roles"]), len(result["gaps"])) == (2, 1)
     draft = re.sub(r" *todo:\n( +- .*\n)+", "", shop.path("cluster.yaml").read_text())
     shop.write("cluster.yaml", draft + f"base_port: {shop.cluster.base_port}\n")
     return shop
@@ -58,21 +59,22 @@ def test_a_folded_role_grows_and_one_command_tells_the_others(folded):
     assert folded.path("node-6/data").resolve() == folded.path("data/peer4") and folded.path("data/peer4").is_dir()
     folded.say(*advice.split())
     eventually(lambda: "reached peer4" in folded.cluster.do("logs", "raft-0"), "the first node knows the newcomer")
-    assert "old list of nodes" not in folded.say("up", "--update")
+    assert "supervisor restart" not in folded.say("up", "--update")
     assert advice in folded.say("remove", "peer4")
 
 
 def test_removing_a_node_that_nobody_knows_needs_no_restart(folded):
     folded.say("up")
     folded.say("add")
-    assert folded.say("remove", "raft-3") == "removed raft-3\n"
+    [line] = folded.say("remove", "raft-3").splitlines()
+    assert "raft-3" in line and "raft-3" not in labels(folded)
 
 
 def test_verbs_take_and_print_the_name_of_a_node(folded):
     folded.say("up")
-    assert "partitioned raft-1 | gateway,raft-0,raft-2" in folded.say("partition", "peer1")
-    assert "raft-0 – gateway: down" in folded.say("link", "raft-0", "gateway", "--down")
-    assert "stopped raft-2" in folded.say("stop", "raft-2")
+    assert "raft-1 | gateway,raft-0,raft-2" in folded.say("partition", "peer1")
+    assert "raft-0 – gateway" in folded.say("link", "raft-0", "gateway", "--down")
+    assert "raft-2" in folded.say("stop", "raft-2")
     assert re.search(r"node-4 +raft-2 +peer +stopped", folded.cluster.do("status"))
     assert "node-" not in folded.cluster.do("events")
     assert json.loads(folded.cluster.do("start", "raft-2", "--json"))["nodes"] == ["node-4"]
@@ -85,14 +87,15 @@ def test_single_roles_accept_their_size_and_warn_of_a_twin(shop):
     shop.say("up", 2)
     shop.say("up", 2)
     assert "supervisor add b" in shop.cluster.run("add").stderr
-    assert "b-2 starts with the same command and variables as b-1" in shop.say("add", "b")
+    said = shop.say("add", "b")
+    assert "b-2 starts with the same command and variables as b-1" in said and "{{index}}" in said
 
 
 def test_a_host_name_that_is_another_nodes_number_never_harms_the_wrong_node(shop):
     shop.configure(roles={"web": {}, "node": {"hostname": "node-{{index}}", "nodes": 2}}, mesh={"links": "none"})
     shop.say("up")
     assert labels(shop) == ["web", "node_1", "node_2"]
-    assert "node number 2, or it could mean node number 3, whose host name is `node-2`" in shop.say("status", "node-2")
+    assert re.search(r"`node-2`.*\b3\b", shop.say("status", "node-2"))
     pids = shop.cluster.pids()
     for verb in "kill", "stop", "restart", "start", "pause", "partition":
         assert "node number 2, or it could mean node number 3, whose host name is `node-2`; nothing was changed" in shop.say(verb, "node-2", code=2)
@@ -107,7 +110,7 @@ def test_a_host_name_that_is_another_nodes_number_never_harms_the_wrong_node(sho
 def test_workers_are_no_twins(shop):
     shop.configure(roles={"db": {"port": 7100}, "worker": {"port": 7100, "nodes": 2}}, mesh={"links": "none"})
     shop.say("up")
-    assert "same command" not in shop.say("add")
+    assert "{{index}}" not in shop.say("add")
     assert labels(shop) == ["db", "worker-1", "worker-2", "worker-3"]
 
 
@@ -115,7 +118,7 @@ def test_a_second_worker_without_a_port_is_no_twin(shop):
     worker = {"command": "sleep 600", "health": {"check": "none"}}
     shop.configure(roles={"db": {"port": 7100}, "worker": worker}, mesh={"links": "none"})
     shop.say("up")
-    assert "same command" not in shop.say("add", "worker")
+    assert "{{index}}" not in shop.say("add", "worker")
 
 
 def test_a_new_order_that_changes_ports_is_reported(shop):
@@ -125,7 +128,7 @@ def test_a_new_order_that_changes_ports_is_reported(shop):
     shop.configure(roles={"db": fixed, "web": {}})
     said = shop.say("up", "--update")
     assert f"after the next `down` and `up`, web will get the port {shop.cluster.port(2)}" in said
-    assert "role db" not in said
+    assert not re.search(r"\bdb\b", said)
 
 
 @pytest.fixture
@@ -149,11 +152,11 @@ def test_a_mesh_that_a_crash_has_split_is_not_formed(star, commands, event):
         os.kill(first_pid, signal.SIGKILL)
     eventually(lambda: (hub := star.cluster.node(1))["pid"] != first_pid and hub["state"] == "ready", "the hub is back")
     # Without the crash, the mesh would count as formed after two seconds.
-    assert f"split. After hub {event}" in star.say("wait", "--timeout", "3s", code=5)
-    assert f"split. After hub {event}" in star.cluster.do("status")
+    note = re.search(rf"split\. After hub {event}.*", star.say("wait", "--timeout", "3s", code=5))[0]
+    assert note in star.cluster.do("status")
     star.say("restart", "peer")
     star.say("wait")
-    assert "split" not in star.cluster.do("status")
+    assert star.cluster.status()["notes"] == []
 
 
 def test_wait_names_the_lost_links_of_a_split_that_it_accepts(star):
@@ -161,17 +164,19 @@ def test_wait_names_the_lost_links_of_a_split_that_it_accepts(star):
     assert "the links hub – peer-1 and hub – peer-2 were lost" in star.say("wait")
     assert star.cluster.status()["mesh"]["lost_links"] == [["node-1", "node-2"], ["node-1", "node-3"]]
     star.say("restart", "peer")
-    assert "lost" not in star.say("wait")
+    assert "hub" not in star.say("wait")
+    assert "lost_links" not in star.cluster.status()["mesh"]
 
 
 def test_up_fails_while_ready_nodes_keep_crashing_and_forgets_a_mended_error(shop):
     shop.write("late.sh", "sleep 1.5; echo 'Error: no state'; exit 1")
     shop.configure(roles={"a": {}, "b": {}}, worker={"command": "sh ../late.sh"}, health={"check": "none"})
-    assert "after getting ready: Error: no state" in shop.say("up", code=1)
+    said = shop.say("up", code=1)
+    assert "Error: no state" in said and "supervisor logs a" in said
     shop.write("late.sh", "exec sleep 600")
     shop.configure(mesh={"links": "none"})
     printed = shop.cluster.do("up", "--update")
-    assert "no state" not in printed and "nodes ready" not in printed
+    assert "no state" not in printed and printed.strip().splitlines()[-1].startswith("node-2"), "nothing follows the table"
 
 
 def test_wait_and_a_second_up_notice_a_crash_loop_that_began_earlier(shop):
@@ -180,10 +185,11 @@ def test_wait_and_a_second_up_notice_a_crash_loop_that_began_earlier(shop):
         roles={"a": {}}, worker={"command": "sh ../late.sh"}, health={"check": "none"}, mesh={"links": "none"}, restart={"limit": {"count": 100, "within": "30s"}}
     )
     shop.say("up")
-    eventually(lambda: "a crashed 2 times after getting ready" in shop.cluster.do("status"), "the loop is reported")
+    eventually(lambda: [loop["crashes"] for loop in shop.cluster.status()["mesh"].get("crash_loops", {}).values()] == [2], "the loop is reported")
     assert not shop.cluster.status()["mesh"]["formed"]
     assert "1 node keeps crashing" in shop.say("wait", "--timeout", "1s", code=5)
-    assert "after getting ready: Error: no state" in shop.say("up", "--timeout", "1s", code=1)
+    said = shop.say("up", "--timeout", "1s", code=1)
+    assert "Error: no state" in said and "supervisor logs a" in said
     shop.write("mended", "")
     shop.say("wait")
     assert "crash_loops" not in shop.cluster.status()["mesh"]

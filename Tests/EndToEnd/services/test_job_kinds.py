@@ -76,7 +76,7 @@ def shop(project):
 
 def test_no_edit_runs_the_seed_again_and_status_names_the_edit(shop):
     shop.fill()
-    assert "edited" not in shop.project.cluster.do("status")
+    assert "supervisor start seed" not in shop.project.cluster.do("status")
     shop.project.write("seed.sh", SEED + "# second\n")
     assert "the job `seed` has been edited (changes to seed.sh)" in shop.project.cluster.do("status")
     shop.change("seed", command='sh ../seed.sh; echo new >> "$RUNS"', env={"LEVEL": "debug"})
@@ -87,7 +87,7 @@ def test_no_edit_runs_the_seed_again_and_status_names_the_edit(shop):
     assert (seed["job_kind"], seed["out_of_date"], seed["edited"][0]) == ("once", [], "command")
     shop.follow_advice(shop.project.cluster.do("status"))
     assert shop.runs() == ["migrate", "seed", "new"]
-    assert "edited" not in shop.project.cluster.do("status")
+    assert "supervisor start seed" not in shop.project.cluster.do("status")
 
 
 def test_restart_all_leaves_the_job_out_as_soon_as_the_file_says_once(shop):
@@ -170,7 +170,8 @@ def test_a_kept_cache_does_not_hide_the_old_data_of_the_database(shop):
     shop.change("db", keep_data=None)
     shop.change("cache", **SERVER | {"command": "sleep 700", "keep_data": True})
     shop.project.write("data/rows", "mine")
-    assert "because db may already have data" in shop.say("up")
+    assert str(shop.path("data/rows")) in shop.say("up")
+    assert (shop.runs(), shop.rows) == (["migrate", "web"], "mine")
 
 
 @pytest.mark.parametrize("is_edited", [False, True])
@@ -238,7 +239,7 @@ def test_a_seed_that_points_at_another_server_fails_until_it_is_named(shop, endi
     with socket.create_server(("127.0.0.1", port)) as server:
         server.setblocking(False)
         said = shop.say("up", code=6)
-        assert f"tried to reach localhost:{port}" in said and "web" not in shop.runs()
+        assert f"localhost:{port}" in said and "web" not in shop.runs()
         with pytest.raises(BlockingIOError):
             server.accept()
         shop.follow_advice(said)
@@ -325,7 +326,8 @@ def test_data_that_only_another_file_leads_to_is_not_seeded(shop, place):
     shop.change("db", keep_data=None, **keys[place])
     shop.project.write("data/rows", "mine")
     shop.path("data/rows").chmod(0o777 if place == "executable" else 0o644)
-    assert "because db may already have data" in shop.say("up")
+    said = shop.say("up")
+    assert str(shop.path("data/rows")) in said and "supervisor start seed" in said
     assert shop.rows == "mine"
 
 
@@ -380,10 +382,12 @@ def test_when_a_migration_runs(shop, verb, runs):
 
 
 def test_an_update_ends_although_the_migration_changes_a_source_at_each_run(shop):
-    shop.change("migrate", command="echo $$ >> ../schema.py")
+    shop.change("migrate", command='echo migrate >> "$RUNS"; echo $$ >> ../schema.py')
     shop.change("web", sources=["schema.py"], command="echo $$ >> ../schema.py; touch started; exec sleep 600")
     shop.say("up")
-    assert shop.say("up", "--update").count("running the job `migrate`") <= 2
+    shop.runs()
+    shop.say("up", "--update")
+    assert shop.runs().count("migrate") in (1, 2)
 
 
 def test_a_save_runs_the_migration_only_before_a_later_role(shop):

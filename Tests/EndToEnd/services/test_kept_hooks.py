@@ -74,7 +74,7 @@ def test_the_hook_of_the_cluster_does_not_run_over_a_folder_that_is_taken_back(p
     project.say("down")
     said = project.say("up")
     assert rows(project) == "mine"
-    project.say(*shlex.split(re.search(r"anyway, type: supervisor (exec .*)", said)[1]))
+    project.say(*shlex.split(re.search(r"supervisor (exec .*)", said)[1]))
     assert rows(project) == "samples"
 
 

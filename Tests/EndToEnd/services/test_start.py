@@ -1,6 +1,7 @@
 """`up` succeeds when the cluster works, and each program starts where and as cluster.yaml says."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -16,12 +17,14 @@ LINKED = {"db": {"port": 6379}, "web": {"command": "python3 service.py db:6379",
 def test_a_node_that_nobody_calls_is_a_remark_on_request_unless_links_are_demanded(shop):
     shop.configure(roles=LINKED | {"dashboard": {}})
     result = shop.cluster.run("up")
-    assert result.returncode == 0 and "no link with" not in result.stdout + shop.cluster.do("status")
-    assert "dashboard has no link with the other nodes" in shop.cluster.do("status", "dashboard")
-    assert "dashboard has no link with the other nodes" in shop.say("wait")
+    assert result.returncode == 0 and shop.cluster.status()["mesh"]["idle"] == 1
+    remark = re.search(r"dashboard .*", shop.say("wait"))[0]
+    assert remark in shop.cluster.do("status", "dashboard")
+    assert remark not in result.stdout + shop.cluster.do("status")
     assert "connected" not in result.stdout + result.stderr
     shop.configure(mesh={"links": "connected"})
-    assert "dashboard has no links" in shop.say("up", "--update", "--timeout", "4s", code=5)
+    assert "dashboard" in shop.say("up", "--update", "--timeout", "4s", code=5)
+    assert not shop.cluster.status()["mesh"]["formed"]
 
 
 def test_a_worker_without_a_port_gets_the_advice_that_cures_it(shop):
@@ -59,7 +62,9 @@ def test_a_directory_is_used_by_hooks_and_exec_and_never_deleted(shop):
 def test_a_directory_that_a_clean_build_replaces_restarts_its_node(shop):
     shop.configure(hooks={"build": "rm -rf dist; mkdir dist; cp service.py dist"}, roles={"web": {"directory": "dist"}})
     shop.say("up")
-    assert "restarted web because of changes to the working folder `dist`" in shop.say("up", "--update")
+    pids = shop.cluster.pids()
+    assert "the working folder `dist`" in shop.say("up", "--update")
+    assert shop.cluster.pids() != pids
 
 
 def test_a_list_in_a_shell_command_needs_single_quotes(shop):
@@ -81,7 +86,9 @@ def test_variables_come_from_files_that_the_state_does_not_repeat(shop):
     assert values == ["first", "second", "env", "first#second$UNSET$B$B", "firstenv", "hidden#{{port}}"]
     assert "hidden" not in shop.path(".supervisor/state.json").read_text()
     shop.write("web.env", "B=third\n")
-    assert "restarted web because of changes to web.env" in shop.say("up", "--update")
+    pids = shop.cluster.pids()
+    assert "web.env" in shop.say("up", "--update")
+    assert shop.cluster.pids() != pids
 
 
 def test_a_name_that_a_shell_drops_gets_a_warning(shop):

@@ -28,9 +28,9 @@ def test_up_and_restart_build_first_and_a_replaced_program_counts(built, monkeyp
     monkeypatch.delenv("PYTEST_CURRENT_TEST")
     result = built.cluster.run("up", "--json")
     assert "compiling\n" in result.stderr and len(json.loads(result.stdout)["nodes"]) == 3
-    assert "found no change" in built.say("up", "--update"), "the build has written the same bytes again"
+    assert built.update().found_no_change, "the build has written the same bytes again"
     built.write("server.py", program(2))
-    assert "out of date because of changes to dist/server.py" in built.say("up")
+    assert built.lines_with(built.say("up"), "dist/server.py", "supervisor up --update")
     built.write("server.py", program(3))
     built.say("restart", "all", "--rolling")
     assert (built.seen("version"), builds(built)) == ([3] * 3, 4)
@@ -88,7 +88,7 @@ def test_status_knows_of_a_failed_build_until_one_succeeds(built):
     assert "the latest build has failed (exit code 1)" in built.cluster.do("status")
     built.write("server.py", program(1))
     built.say("up", "--update")
-    assert "has failed" not in built.cluster.do("status")
+    assert built.cluster.status()["notes"] == []
 
 
 @pytest.mark.parametrize(("keys", "code"), [(b"secret\n", 0), (b"\x03", 130)])

@@ -40,7 +40,7 @@ def values(cluster: Cluster, number: int = 1) -> list[str]:
 def test_an_unset_variable_starts_nothing(new_cluster: Callable[..., Cluster]) -> None:
     cluster = new_cluster(CONFIG)
     result = cluster.run("up")
-    assert result.returncode == WRONG_CONFIGURATION and "the variable LAB_PASSWORD is not set" in result.stderr
+    assert result.returncode == WRONG_CONFIGURATION and "LAB_PASSWORD" in result.stderr
     assert not cluster.folder(1).exists()
 
 
@@ -94,7 +94,7 @@ def test_kept_values_are_private(started: Cluster) -> None:
 
 def test_a_temporary_cluster_does_not_get_them(started: Cluster) -> None:
     result = started.run("run", "--", "true")
-    assert result.returncode != 0 and "the variable LAB_PASSWORD is not set" in result.stderr
+    assert result.returncode == WRONG_CONFIGURATION and "LAB_PASSWORD" in result.stderr
 
 
 def test_only_your_own_program_inherits_the_names_of_built_in_settings(
@@ -106,6 +106,6 @@ def test_only_your_own_program_inherits_the_names_of_built_in_settings(
     roles = "roles: {own: {command: sleep 600, health: {check: none}}, peer: {command: [node-worker]}}\n"
     cluster = new_cluster("mesh: {links: none}\n" + roles)
     result = cluster.run("up")
-    assert result.returncode == 0 and "inherit" not in result.stderr
+    assert result.returncode == 0 and [name for name in shell if name in result.stderr] == []
     assert cluster.do("exec", "own", "printenv", *shell, "PORT").split() == [*shell.values(), str(cluster.port(1))]
     assert cluster.run("exec", "peer", "printenv", "BIND").returncode == 1

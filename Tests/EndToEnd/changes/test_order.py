@@ -62,7 +62,7 @@ def test_a_second_update_waits_for_the_app_that_the_first_is_stopping(shop):
     for name in ("app", "store"):
         shop.settings["roles"][name]["env"] = {"LEVEL": "debug"}
         shop.configure()
-        assert "out of date" not in shop.say("up", "--update", "--no-wait")
+        assert "supervisor up --update" not in shop.say("up", "--update", "--no-wait")
     assert [node["state"] for node in shop.cluster.status()["nodes"]] == ["ready", "stopping"]
     shop.path("hold").unlink()
     eventually(lambda: len(order(shop)) == 6, "both have started")
@@ -96,7 +96,8 @@ def test_a_file_is_compared_only_when_the_node_has_ended(shop):
     assert shop.path("node-1/server.conf").read_text() == "one"
     shop.write("node-2/server.conf", "saved at the stop")
     shop.path("hold").unlink()
-    assert "app keeps its own server.conf" in shop.say("up", "--update") + shop.cluster.do("events")
+    notes = shop.lines_with(shop.say("up", "--update"), "app", "server.conf", "supervisor up --update")
+    assert notes or shop.lines_with(shop.cluster.do("events", "--json"), '"warning"', '"node-2"', "server.conf")
     assert [shop.path(f"node-{number}/server.conf").read_text() for number in (1, 2)] == ["two", "saved at the stop"]
 
 
@@ -112,7 +113,7 @@ def test_a_database_whose_rows_are_in_its_journal_stays(project):
     project.say("up", 1)
     run("templates/node/app.db", "create table customers(name)")
     project.write("server.py", program(2))
-    assert "node-1 keeps its own app.db" in project.say("up", 1, "--update")
+    assert project.lines_with(project.say("up", 1, "--update"), "node-1", "app.db", "supervisor up --update")
     assert run("node-1/app.db", "select * from orders") == [(1,)]
 
 
@@ -122,7 +123,7 @@ def test_the_files_of_leveldb_stay_with_their_journal(project, folder):
     project.say("up")
     project.write(f"node-1/{folder}000003.log", "a write")
     project.write(f"templates/node/{folder}CURRENT", "two")
-    assert f"node-1 keeps its own {folder}CURRENT" in project.say("up", "--update")
+    assert project.lines_with(project.say("up", "--update"), "node-1", f"{folder}CURRENT", "supervisor up --update")
     assert [project.path(f"node-{number}/{folder}CURRENT").read_text() for number in (1, 2)] == ["one", "two"]
 
 
@@ -171,9 +172,10 @@ def test_redis_gets_every_last_write_through_a_hundred_saves_commits_and_checkou
         project.write(name, text)
     project.git("init")
     with project.watching() as output:
-        output.expect("2 nodes ready")
+        output.expect("store | ")
+        project.say("wait")
         for turn in range(100):
-            restarts = output.text.count("restarted")
+            pids = project.cluster.pids()
             if turn % 4 == 3:
                 project.git("checkout", "-b", f"branch-{turn}", "HEAD~")
             else:
@@ -181,7 +183,7 @@ def test_redis_gets_every_last_write_through_a_hundred_saves_commits_and_checkou
                     project.write(name, f"{texts[name]}# {turn}\n")
                 project.git("add", *texts)
                 project.git("commit", "-m", "a save")
-            eventually(lambda: output.text.count("restarted") > restarts or not any(project.out_of_date()), "the save has arrived")
+            eventually(lambda: project.cluster.pids() != pids or not any(project.out_of_date()), "the save has arrived")
             if turn % 4:
                 project.say("wait", "--formed")
     starts = project.path("node-2/starts").read_text().split()

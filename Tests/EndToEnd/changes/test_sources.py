@@ -5,6 +5,14 @@ import subprocess
 
 import pytest
 from edited import program
+from eventually import eventually
+
+
+def warning(project, **variables):
+    """Runs an update that has to leave a restart to the user, and returns what it says."""
+    update = project.update(**variables)
+    assert update.restarted == {} and "supervisor restart" in update.said and not update.found_no_change
+    return update.said
 
 
 @pytest.mark.parametrize("has_git", [False, True])
@@ -15,15 +23,15 @@ def test_any_other_source_that_has_changed_is_named_until_a_restart(project, has
     project.write("pages/old.txt", "")
     project.say("up")
     project.write("notes/idea.py", "")
-    assert "found no change" in project.say("up", "--update")
+    assert project.update().found_no_change
     project.write("pages/new.txt", "")
     project.path("pages/old.txt").unlink()
     for _ in range(2):
-        said = project.say("up", "--update")
-        assert "pages/new.txt and pages/old.txt have changed" in said and "no change" not in said
+        said = warning(project)
+        assert "pages/new.txt and pages/old.txt have changed" in said
         assert "`sources`" in said and "supervisor restart all" in said
     project.say("restart", "all")
-    assert "found no change\n" in project.say("up", "--update")
+    assert project.update().found_no_change_for_certain
 
 
 def test_a_tracked_file_is_a_source_whatever_its_name_and_the_ignores(project):
@@ -33,7 +41,7 @@ def test_a_tracked_file_is_a_source_whatever_its_name_and_the_ignores(project):
     project.write(".gitignore", "seed\n")
     project.say("up")
     project.write("seed/first.db", "edited")
-    assert "seed/first.db has changed" in project.say("up", "--update")
+    assert "seed/first.db" in warning(project)
 
 
 def test_a_file_that_a_sparse_checkout_leaves_out_is_not_deleted(project):
@@ -52,7 +60,7 @@ def test_the_ignores_of_a_repository_in_the_home_folder_hide_no_source(project):
     project.write("page.txt", "")
     project.say("up", HOME=str(home))
     project.write("page.txt", "edited")
-    assert "page.txt has changed" in project.say("up", "--update", HOME=str(home))
+    assert "page.txt" in warning(project, HOME=str(home))
 
 
 def test_a_submodule_counts_with_the_files_that_it_tracks(project):
@@ -63,7 +71,7 @@ def test_a_submodule_counts_with_the_files_that_it_tracks(project):
     project.git("add", "lib")
     project.say("up")
     project.write("lib/seed.db", "edited")
-    assert "lib/seed.db has changed" in project.say("up", "--update")
+    assert "lib/seed.db" in warning(project)
 
 
 def test_a_tracked_file_that_has_become_a_folder_is_no_submodule(project):
@@ -74,7 +82,8 @@ def test_a_tracked_file_that_has_become_a_folder_is_no_submodule(project):
     project.say("up")
     project.path("out").unlink()
     project.write("out/ignored.txt", "")
-    assert "out has changed" in project.say("up", "--update")
+    said = warning(project)
+    assert "out" in said.split() and "ignored.txt" not in said
 
 
 def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
@@ -83,8 +92,8 @@ def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
         project.path(f"classes/{number}.txt").touch()
     project.worker(command=["python3", "../server.py", "../classes"])
     project.say("up", 1)
-    said = project.say("up", 1, "--update")
-    assert f"cannot do that for the large folder {project.path('classes')}" in said and "no change" not in said
+    update = project.update(1)
+    assert f"the large folder {project.path('classes')}" in update.said and not update.found_no_change
 
 
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
@@ -93,12 +102,16 @@ def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
     project.say("up")
     project.write("words.py", "WORD = 'second'\n")
     project.write("../lib/README.md", "")
-    said = project.say("up", "--update")
-    assert "changed" not in said and '"typo" in `sources` matches no file' in said
+    restarted, said = project.update()
+    assert restarted == {} and "words.py" not in said and "README.md" not in said
+    assert '"typo" in `sources` matches no file' in said
     with project.watching() as output:
         output.expect("watching cluster.yaml, templates/node, ../lib and typo")
+        app, store = project.cluster.pids()
         project.write("../lib/new/table.csv", "")
-        output.expect("restarted app because of changes to ../lib/new/table.csv")
+        output.expect("../lib/new/table.csv")
+        eventually(lambda: project.cluster.node(1)["pid"] not in (app, None), "the app has a new process")
+        assert project.cluster.node(2)["pid"] == store
 
 
 @pytest.mark.parametrize(("sources", "words"), [(["!*.md"], "begins with an exclusion"), (["*.{c,h}"], "with braces")])
@@ -114,8 +127,8 @@ def test_a_file_in_the_command_counts_whatever_its_ending_unless_the_node_has_ma
     project.worker(command=["python3", "../server.py", "--config=../Caddyfile", "../state.bin"])
     project.say("up")
     project.write("Caddyfile", "two")
-    assert "restarted node-1 because of changes to `Caddyfile`" in project.say("up", "--update")
-    assert "restarted" not in project.say("up", "--update")
+    assert project.update().restarted == {"node-1": ["Caddyfile"]}
+    assert project.update().restarted == {}
 
 
 def test_a_package_of_a_workspace_counts(project):
@@ -127,7 +140,7 @@ def test_a_package_of_a_workspace_counts(project):
     project.worker(command=["node", "../api.js"])
     project.say("up", 1)
     project.write("shared/main.js", "// edited")
-    assert "restarted node-1 because of changes to shared/main.js" in project.say("up", 1, "--update")
+    assert project.update(1).restarted == {"node-1": ["shared/main.js"]}
 
 
 def test_a_loaded_library_counts_by_its_content(project):
@@ -135,9 +148,9 @@ def test_a_loaded_library_counts_by_its_content(project):
     project.write("words.py", "import ctypes\nWORD = ctypes.CDLL('../libversion.so').version()\n")
     project.configure(nodes=1, hooks={"build": ["cc", "-shared", "-o", "libversion.so", "version.c"]})
     project.say("up")
-    assert "found no change" in project.say("up", "--update")
+    assert project.update().found_no_change
     project.write("version.c", "int version(void) { return 2; }")
-    assert "restarted node-1 because of changes to libversion.so" in project.say("up", "--update")
+    assert project.update().restarted == {"node-1": ["libversion.so"]}
     assert project.seen("word") == [2]
 
 
@@ -149,17 +162,17 @@ def test_the_watch_covers_the_repository_around_the_cluster(project):
     (top / "src/circle").symlink_to("..")
     project.configure(hooks={"build": ["cp", "../src/words.in", "words.py"]})
     with project.watching() as output:
-        output.expect(f"watching {top};")
-        output.expect("3 nodes ready")
+        output.expect(f"{top};")
+        project.wait_for_starts(output, 3)
         project.write("../src/words.in", "WORD = 22\n")
-        output.expect("restarted node-1 to node-3 because of changes to words.py")
+        eventually(lambda: project.seen("word") == [22] * 3, "the nodes run the new build")
 
 
 def test_an_inherited_variable_is_named_before_and_when_it_changes(project):
     project.worker(env={})
     project.say("up", LEVEL="one")
-    said = project.say("up", "--update", LEVEL="two", TMUX_PANE="%2")
-    assert "In your current shell, LEVEL has a new value" in said and "restart all --update" in said and "no change" not in said
+    said = warning(project, LEVEL="two", TMUX_PANE="%2")
+    assert "In your current shell, LEVEL has a new value" in said and "restart all --update" in said
     project.say("restart", "all", "--update", LEVEL="two")
     assert project.seen("LEVEL") == ["two"] * 3
     project.write("server.py", program(2))
@@ -175,24 +188,24 @@ def test_moved_and_linked_folders_count(project):
     project.path("lib").symlink_to("../linked")
     project.git("init")
     project.say("up")
-    assert "found no change" in project.say("up", "--update")
+    assert project.update().found_no_change
     project.write("../linked/a.txt", "edited")
     project.path("../moved").rename(project.path("pages"))
     for _ in range(2):
-        assert "lib/a.txt and pages/b.txt have changed" in project.say("up", "--update")
+        assert project.lines_with(warning(project), "lib/a.txt", "pages/b.txt")
 
 
 def test_a_file_that_the_first_node_creates_at_once_is_an_output_of_all(project):
     project.worker(command=["sh", "-c", 'echo $$ > "$0"; exec python3 ../server.py', "../state.bin"])
     project.say("up")
-    assert "restarted" not in project.say("up", "--update")
+    assert project.update().restarted == {}
 
 
 def test_an_edit_that_keeps_size_and_time_is_a_change(running):
     before = running.path("server.py").stat()
     running.write("server.py", program(2))
     os.utime(running.path("server.py"), ns=(before.st_atime_ns, before.st_mtime_ns))
-    assert "because of changes to server.py" in running.say("up", "--update")
+    assert running.update().restarted["node-1"] == ["server.py"]
 
 
 def test_a_new_daemon_says_that_it_cannot_compare_variables(running):
@@ -206,7 +219,7 @@ def test_sources_include_a_folder_that_is_only_named_like_a_node(project):
     project.configure(sources=["conf"])
     project.say("up")
     project.write("conf/node-1/app.json", "2")
-    assert "because of changes to conf/node-1/app.json" in project.say("up", "--update")
+    assert project.update().restarted["node-1"] == ["conf/node-1/app.json"]
 
 
 def test_a_folder_that_the_start_script_makes_is_no_change(project):
@@ -222,7 +235,7 @@ def test_a_node_that_starts_before_the_build_of_an_edit_stays_out_of_date(projec
     project.write("page.in", "two")
     project.say("stop", 1)
     project.say("start", 1)
-    assert "restarted node-1 because of changes to page.in" in project.say("up", 1, "--update")
+    assert project.update(1).restarted == {"node-1": ["page.in"]}
     assert project.out_of_date() == [[]]
 
 
@@ -252,16 +265,16 @@ def test_the_watch_starts_no_node_before_it_has_built_a_save_made_during_its_fir
     project.write("page.in", "one")
     project.configure(sources=["page.in"], hooks={"build": SAVING_BUILD + "; ls -d node-* > seen || true"})
     with project.watching() as output:
-        output.expect("watching")
+        output.expect("version 1")
         assert (project.path("page.html").read_text(), project.path("seen").read_text()) == ("two\n", "")
 
 
 def test_the_watch_deletes_the_compiled_code_of_a_saved_python_module(project):
     project.write("__pycache__/words.any.pyc", "")
     with project.watching() as output:
-        output.expect("watching")
+        output.expect("version 1", 3)
         project.write("words.py", "WORD = 'other'\n")
-        output.expect("because of changes to words.py")
+        output.expect("version 1", 6)
         assert not project.path("__pycache__/words.any.pyc").exists()
 
 
@@ -271,26 +284,27 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     project.say("up")
     said = project.say("up", "--update", DATABASE="test")
     assert "your shell and `env_file` both set DATABASE" in said
-    assert "To use the variables of this shell" not in said
-    assert "your shell and `env_file` both set DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
+    assert "supervisor restart" not in said
+    assert project.lines_with(project.say("restart", "all", "--update", DATABASE="test"), "`env_file`", "DATABASE")
 
 
 def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
     project.write("lib/app.jar", "one")
     project.worker(command="exec python3 ../server.py '../lib/*' $HOME/plugins/extra.jar")
     project.say("up", 1)
-    said = project.say("up", 1, "--update")
-    assert "cannot do that for $HOME/plugins/extra.jar" in said and "no change" not in said
+    update = project.update(1)
+    assert "cannot do that for $HOME/plugins/extra.jar" in update.said and not update.found_no_change
     for name in "lib/app.jar", "lib/new.jar":
         project.write(name, "two")
-        assert f"restarted node-1 because of changes to {name}" in project.say("up", 1, "--update")
+        assert project.update(1).restarted == {"node-1": [name]}
 
 
 @pytest.mark.parametrize("name", ["state.json", "state.yaml"])
 def test_a_state_file_that_a_variable_names_restarts_no_node(project, name):
     project.worker(command='echo $$ > "$STATE"; exec python3 ../server.py', env={"STATE": f"../{name}"})
     project.say("up", 1)
-    assert f"found no change. Changes to {name} are ignored" in project.say("up", 1, "--update")
+    update = project.update(1)
+    assert update.found_no_change and f"Changes to {name} are ignored" in update.said
 
 
 def test_a_file_that_a_failed_node_has_lacked_is_not_its_output(project):

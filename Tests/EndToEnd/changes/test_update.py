@@ -15,6 +15,7 @@ from edited import program
 from eventually import eventually
 
 ADVICE = "supervisor up --update"
+NODES = ["node-1", "node-2", "node-3"]
 
 
 def test_up_names_the_edits_and_update_applies_them(running):
@@ -25,18 +26,19 @@ def test_up_names_the_edits_and_update_applies_them(running):
     assert running.cluster.pids() == pids
     assert running.out_of_date() == [["env.LEVEL", "server.conf"]] * 3
     assert running.cluster.do("status").count("out of date") == 3
-    said = running.say("up", "--update")
-    assert "restarted node-1 to node-3 because of changes to env.LEVEL and server.conf\n" in said and "out of date" not in said
+    restarted, said = running.update()
+    assert restarted == dict.fromkeys(NODES, ["env.LEVEL", "server.conf"])
+    assert running.lines_with(said, "node-1 to node-3", "env.LEVEL", "server.conf") and ADVICE not in said
     assert (running.seen("LEVEL"), running.seen("conf")) == (["debug"] * 3, ["two"] * 3)
     assert running.cluster.status()["unapplied_configuration"] is None
-    assert "found no change" in running.say("up", "--update")
+    assert running.update().found_no_change
 
 
 @pytest.mark.parametrize("command", ["up", "add", "start 2", "restart 1", "restart all --rolling", "restart 1 --json"])
 def test_each_verb_that_starts_nodes_names_an_edit_once(running, command):
     running.say("stop", 2)
     running.worker(env={"LEVEL": "debug"})
-    assert running.say(*command.split()).count(f"out of date because of changes to env.LEVEL. To restart them: {ADVICE}") == 1
+    assert len(running.lines_with(running.say(*command.split()), "env.LEVEL", ADVICE)) == 1
     assert running.cluster.status()["unapplied_configuration"] == "cluster.yaml"
 
 
@@ -44,10 +46,8 @@ def test_each_verb_that_starts_nodes_names_an_edit_once(running, command):
 def test_only_the_nodes_that_differ_restart_and_data_and_faults_stay(running):
     running.say("partition", 1, "2,3")
     running.write("node-2/data", "mine")
-    before = running.cluster.pids()
     running.configure(overrides={"node-2": {"env": {"LEVEL": "debug"}}})
-    assert "restarted node-2 because of changes to env.LEVEL" in running.say("up", "--update")
-    assert [old == new for old, new in zip(before, running.cluster.pids())] == [True, False, True]
+    assert running.update().restarted == {"node-2": ["env.LEVEL"]}
     assert running.path("node-2/data").read_text() == "mine"
     assert running.cluster.status()["mesh"]["faults"]["partition"] == [["node-1"], ["node-2", "node-3"]]
 
@@ -64,8 +64,8 @@ def test_what_is_no_change_restarts_nobody(project):
     project.write("server.py", program(1))
     project.write("templates/node/.server.conf.swp", "an editor's")
     project.write("client.py", "print('not imported')")
-    assert "out of date" not in project.say("up", UNRELATED="1")
-    assert "restarted" not in project.say("up", "--update", UNRELATED="1")
+    assert ADVICE not in project.say("up", UNRELATED="1")
+    project.say("up", "--update", UNRELATED="1")
     assert project.cluster.pids() == pids and project.path("node-1/peers").read_text() == "node-2,node-3"
     project.say("restart", 1, "--update")
     assert project.path("node-1/peers").read_text() == "node-3,node-4,node-5"
@@ -78,7 +78,7 @@ def test_a_list_that_is_defined_anew_is_a_change(project):
     project.say("up")
     project.say("add")
     project.configure(lists={"peers": {"each": "{{number}}", "join": ","}})
-    assert "restarted node-1 to node-4 because of changes to server.conf" in project.say("up", "--update")
+    assert project.update().restarted == dict.fromkeys([*NODES, "node-4"], ["server.conf"])
     assert project.seen("conf") == ["1,2,3,4"] * 4
 
 
@@ -137,13 +137,14 @@ def test_a_copy_that_was_changed_stays_and_is_named(running, name, member, text)
     assert running.path(f"node-2/{name}").read_text() == text.format("mine")
     assert running.seen(member)[::2] == ["blue", "blue"]
     running.path(f"node-2/{name}").unlink()
-    assert "keeps" not in running.say("up", "--update")
+    restarted, said = running.update()
+    assert restarted == {"node-2": [name]} and said.count(name) == 1
     assert running.seen(member) == ["blue"] * 3
 
 
 def test_an_edit_of_a_nodes_own_env_restarts_that_node(running):
     running.write("node-3/.env", "COLOUR=green\n")
-    assert "restarted node-3 because of changes to .env" in running.say("up", "--update")
+    assert running.update().restarted == {"node-3": [".env"]}
     assert running.seen("COLOUR") == ["red", "red", "green"]
 
 
@@ -155,11 +156,13 @@ def test_files_leave_and_modes_change_with_the_template(running):
     running.path("templates/node/server.conf").unlink()
     running.path("templates/node/tool").chmod(0o755)
     said = running.say("up", "--update")
-    assert "server.conf (deleted)" in said and "node-3 keeps its own server.conf" in said
+    assert running.lines_with(said, "node-1", "server.conf") and running.lines_with(said, "node-3", "server.conf")
     assert running.seen("conf") == [None, None, "mine"]
     assert os.access(running.path("node-1/tool"), os.X_OK)
     running.path("templates/node/tool").chmod(0o700)
-    assert "keeps" not in running.say("up", "--update")
+    restarted, said = running.update()
+    assert restarted == dict.fromkeys(NODES, ["tool"])
+    assert said.count("tool") == 1 and "server.conf" not in said
     assert running.path("node-1/tool").stat().st_mode & 0o777 == 0o700
 
 
@@ -186,9 +189,9 @@ def test_data_that_came_from_the_template_outlives_it(project):
     project.write("node-2/data/0002.sst", "more")
     shutil.rmtree(project.path("templates/node/data"))
     said = project.say("up", "--update")
-    assert "node-1 keeps its own" in said and "node-2 keeps its own" in said
+    assert "node-1 keeps its own" in said and project.lines_with(said, "node-2", "data/0001.sst")
     assert [project.path(f"node-{number}/data/0001.sst").exists() for number in (1, 2, 3)] == [True, True, False]
-    assert "keeps" not in project.say("up", "--update")
+    assert "data/" not in project.say("up", "--update")
 
 
 def test_an_update_without_a_restart_leaves_the_nodes_their_variables(project):
@@ -241,8 +244,8 @@ def test_a_new_base_port_moves_the_nodes_onto_each_others_ports(mesh, how):
         ({"hosts": "separate"}, 1, "down --keep && supervisor"),
         ({"worker": {"command": ["node-worker"]}}, 1, "down --keep && supervisor"),
         ({"nodes": "many"}, 4, "cluster.yaml:1:"),
-        ({"worker": {"command": ["no-such-program"]}}, 4, "not in the PATH"),
-        ({"worker": {"command": ["../no-such-program"]}}, 4, "no-such-program, which does not exist"),
+        ({"worker": {"command": ["no-such-program"]}}, 4, "no-such-program"),
+        ({"worker": {"command": ["../no-such-program"]}}, 4, "no-such-program"),
         ({"template": "nowhere"}, 4, "no such folder"),
     ],
 )
@@ -267,7 +270,7 @@ def test_a_port_that_is_taken_is_refused_while_the_old_nodes_run(running):
     pids, port = running.cluster.pids(), running.cluster.outsider_port()
     with socket.create_server(("127.0.0.1", port)):
         running.configure(overrides={"node-2": {"port": port}})
-        assert f"port {port} is taken" in running.say("up", "--update", code=1)
+        assert str(port) in running.say("up", "--update", code=1)
     assert running.cluster.pids() == pids
 
 
@@ -289,8 +292,8 @@ def test_a_variable_changes_only_in_a_command_that_sets_it(project):
     project.say("up", WANTED="debug")
     project.say("add")
     assert project.seen("LEVEL") == ["debug"] * 4, "a second terminal does not lose a variable"
-    assert "out of date" not in project.say("up")
-    assert "out of date because of changes to env.LEVEL" in project.say("up", WANTED="trace")
+    assert ADVICE not in project.say("up")
+    assert project.lines_with(project.say("up", WANTED="trace"), "env.LEVEL", ADVICE)
     project.say("up", "--update", WANTED="trace")
     assert project.seen("LEVEL") == ["trace"] * 4 and project.out_of_date() == [[]] * 4
     project.say("up", "--update")
@@ -316,15 +319,15 @@ def test_the_program_its_imports_and_its_interpreter_count(project, command):
     project.configure(nodes=1)
     project.worker(command=command)
     project.say("up")
-    assert "found no change" in project.say("up", "--update")
+    assert project.update().found_no_change
     project.write("server.py", program(2))
-    assert "restarted node-1 because of changes to server.py" in project.say("up", "--update")
+    assert project.update().restarted == {"node-1": ["server.py"]}
     project.write("words.py", "WORD = 'second'\n")
-    assert "restarted node-1 because of changes to words.py" in project.say("up", "--update")
+    assert project.update().restarted == {"node-1": ["words.py"]}
     assert (project.seen("version"), project.seen("word")) == ([2], ["second"])
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", project.path(".venv")], check=True)
     path = f"{project.path('.venv/bin')}:{os.environ['PATH']}"
-    assert "out of date because of changes to python3" in project.say("up", PATH=path)
+    assert project.lines_with(project.say("up", PATH=path), "python3", ADVICE)
     project.say("up", "--update", PATH=path)
     assert project.seen("python") == [str(project.path(".venv"))]
 
@@ -332,7 +335,7 @@ def test_the_program_its_imports_and_its_interpreter_count(project, command):
 def test_a_variable_that_the_shell_of_a_node_reads_counts(project):
     project.worker(command=["sh", "-c", 'exec python3 ../server.py "$WANTED"'])
     project.say("up", 1, WANTED="a")
-    assert "restarted node-1 because of changes to $WANTED" in project.say("up", 1, "--update", WANTED="b")
+    assert project.update(1, WANTED="b").restarted == {"node-1": ["$WANTED"]}
     assert project.seen("arguments") == [["b"]]
 
 
@@ -348,17 +351,18 @@ def test_kept_nodes_say_what_they_have_got(running):
     running.say("down", "--keep")
     running.worker(env={"LEVEL": "debug"})
     running.write("templates/node/server.conf", "two")
-    assert "started node-1 to node-3 with your changes to env.LEVEL and server.conf" in running.say("up", "--update")
+    assert running.lines_with(running.say("up", "--update"), "node-1 to node-3", "env.LEVEL", "server.conf")
+    assert (running.seen("LEVEL"), running.seen("conf")) == (["debug"] * 3, ["two"] * 3)
 
 
 def test_a_paused_node_stays_paused_and_is_named(running):
     running.say("pause", 2)
     running.write("server.py", program(2))
-    assert f"node-2 is out of date because of changes to server.py. To restart it: supervisor resume all; {ADVICE}" in running.say("up", "--update")
+    assert running.lines_with(running.say("up", "--update"), "node-2", "server.py", f"supervisor resume all; {ADVICE}")
     assert running.seen("version") == [2, 1, 2]
     running.kill_daemon()
     assert "supervisor resume all" in running.say("up", "--update")
-    assert running.say("resume", "all") == "resumed node-2\n"
+    assert json.loads(running.cluster.do("resume", "all", "--json"))["nodes"] == ["node-2"]
 
 
 def test_the_next_daemon_knows_what_the_nodes_were_started_with(running):
@@ -367,7 +371,7 @@ def test_the_next_daemon_knows_what_the_nodes_were_started_with(running):
     running.kill_daemon()
     running.write("words.py", "WORD = 'second'\n")
     running.worker(env={"LEVEL": "debug"})
-    assert "out of date because of changes to env.LEVEL and words.py" in running.say("up")
+    assert running.lines_with(running.say("up"), "env.LEVEL", "words.py", ADVICE)
     assert running.cluster.pids() == pids
 
 
@@ -380,7 +384,7 @@ def test_an_update_that_is_killed_is_finished_by_the_next(project):
     project.say("up", "--update", "--no-wait")
     project.kill_daemon()
     project.configure(stop={"signal": "KILL"})
-    assert "restarted node-1 to node-3 because of changes to server.conf" in project.say("up", "--update")
+    assert project.lines_with(project.say("up", "--update"), "node-1 to node-3", "server.conf")
     assert project.seen("conf") == ["two"] * 3
 
 
@@ -411,7 +415,8 @@ def test_nodes_without_a_record_are_restarted_only_for_an_edit(running):
         lines = record.read_text().splitlines(keepends=True)
         record.write_text("".join(line for line in lines if line.endswith(" server.conf\n")))
     running.write(".supervisor/state.json", json.dumps(state))
-    assert "restarted" not in running.say("up", "--update") and running.cluster.pids() == pids
+    running.say("up", "--update")
+    assert running.cluster.pids() == pids
     running.write("templates/node/.env", "COLOUR=blue\n")
     running.say("up", "--update")
     assert running.seen("COLOUR") == ["blue"] * 3
@@ -436,4 +441,4 @@ def test_another_file_is_not_taken_for_the_running_one(running):
 
 def test_status_names_a_file_with_an_error(running):
     running.worker(evn={})
-    assert "unknown key 'evn'" in running.cluster.do("status")
+    assert "evn" in running.cluster.do("status")

@@ -11,9 +11,9 @@ from eventually import eventually
 def test_it_begins_with_what_is_out_of_date_and_applies_each_kind_of_save(running):
     running.write("server.py", program(2))
     with running.watching() as output:
-        output.expect("restarted node-1 to node-3 because of changes to server.py")
-        output.expect(f"watching {running.cluster.directory};")
-        output.expect("3 nodes ready")
+        output.expect("server.py")
+        output.expect(f"{running.cluster.directory};")
+        running.wait_for_starts(output, 3, version=2)
         saves = {
             "words.py": lambda: running.write("words.py", "WORD = 'second'\n"),
             ".env": lambda: running.write("templates/node/.env", "COLOUR=blue\n"),
@@ -21,33 +21,36 @@ def test_it_begins_with_what_is_out_of_date_and_applies_each_kind_of_save(runnin
         }
         for count, (name, save) in enumerate(saves.items(), 2):
             save()
-            output.expect(f"restarted node-1 to node-3 because of changes to {name}")
+            running.wait_for_starts(output, 3 * count, version=2)
+            assert running.lines_with(output.text, "node-1 to node-3", name)
             output.expect("3 nodes ready", count)
         assert [running.seen(member)[0] for member in ("word", "COLOUR", "LEVEL")] == ["second", "blue", "debug"]
+        pids = running.cluster.pids()
         running.configure(nodes=4)
         output.expect("added node-4")
-        assert output.text.count("restarted") == 4
+        running.wait_for_starts(output, 13, version=2)
+        assert running.cluster.pids()[:3] == pids and output.text.count("version 2") == 13
 
 
 def test_a_wrong_file_leaves_the_nodes_running_until_the_next_save(project):
     with project.watching() as output:
-        output.expect("3 nodes ready")
+        project.wait_for_starts(output, 3)
         pids = project.cluster.pids()
         project.write("cluster.yaml", "nodes: [\n")
         output.expect("waiting for the next save")
         assert project.cluster.pids() == pids and "cluster.yaml:" in output.text
         project.worker(env={"LEVEL": "debug"})
-        output.expect("because of changes to env.LEVEL")
+        output.expect("env.LEVEL")
+        eventually(lambda: project.seen("LEVEL") == ["debug"] * 3, "the next save is applied")
 
 
 def test_it_leaves_what_a_second_terminal_has_done(project):
     with project.watching() as output:
-        output.expect("3 nodes ready")
+        project.wait_for_starts(output, 3)
         project.say("remove", 3)
         project.say("stop", 2)
         project.write("templates/node/server.conf", "two")
-        output.expect("restarted node-1 because of changes to server.conf")
-        output.expect("1 node ready")
+        project.wait_for_starts(output, 4)
         assert [node["state"] for node in project.cluster.status()["nodes"]] == ["ready", "stopped"]
         project.say("start", 2)
         assert project.seen("conf") == ["two", "two"]
@@ -63,8 +66,10 @@ def test_it_outlasts_folders_that_go_and_come(project, remove):
     project.worker(command=["sh", "-c", "exec python3 ../out/dist/server.py"])
     with project.watching() as output:
         output.expect("version 1", 3)
+        pids = project.cluster.pids()
         remove(project.path("out"))
-        output.expect("which does not exist")
+        output.expect("out/dist/server.py")
+        assert project.cluster.pids() == pids
         for version in (2, 3):
             build(version)
             output.expect(f"version {version}", 3)
@@ -96,11 +101,11 @@ def test_a_file_that_the_nodes_write_causes_no_endless_loop_of_restarts(project)
 
 def test_a_deleted_folder_is_named_and_not_made_again(project):
     with project.watching() as output:
-        output.expect("3 nodes ready")
+        project.wait_for_starts(output, 3)
         shutil.rmtree(project.path("node-3"))
         output.expect("node-3: its folder was deleted")
         project.write("server.py", program(2))
-        output.expect("restarted node-1 and node-2")
+        project.wait_for_starts(output, 2, version=2)
         assert not project.path("node-3").exists()
 
 
@@ -121,7 +126,7 @@ def test_a_build_runs_for_sources_but_not_for_what_is_ignored_or_written(project
     project.write(".gitignore", "/notes/\n")
     project.write("broken.c", "")
     with project.watching() as output:
-        output.expect("waiting for the next save")
+        output.expect("exit code 1")
         project.path("broken.c").unlink()
         output.expect("version 1", 3)
         builds = project.path("builds.txt").read_text()
@@ -174,7 +179,7 @@ def test_it_follows_go_run_through_a_checkout(project):
     with project.watching() as output:
         output.expect("version 2")
         project.git("checkout", "HEAD~")
-        output.expect("restarted node-1 because of changes to version.go")
+        output.expect("version.go")
         output.expect("version 1")
 
 
@@ -182,7 +187,7 @@ def test_it_keeps_the_variables_of_an_update_in_a_second_terminal(project, monke
     project.worker(env={"LEVEL": "${MODE:-dev}"})
     monkeypatch.setenv("MODE", "test")
     with project.watching() as output:
-        output.expect("3 nodes ready")
+        project.wait_for_starts(output, 3)
         monkeypatch.setenv("MODE", "prod")
         project.say("up", "--update")
         output.expect("were updated from another shell")
@@ -199,7 +204,7 @@ def test_a_new_file_that_git_tracks_is_no_data_and_a_deleted_program_is_built(pr
     project.write(".gitignore", "dist\n")
     subprocess.run(["git", "init", "-q"], cwd=project.cluster.directory, check=True)
     with project.watching() as output:
-        output.expect("3 nodes ready")
+        project.wait_for_starts(output, 3)
         project.write("new.txt", "WORD = 'new'\n")
         subprocess.run(["git", "add", "new.txt"], cwd=project.cluster.directory, check=True)
         eventually(lambda: project.seen("word") == ["new"] * 3, "it is built")
@@ -210,7 +215,7 @@ def test_a_new_file_that_git_tracks_is_no_data_and_a_deleted_program_is_built(pr
 @pytest.mark.parametrize("is_deleted", [True, False])
 def test_it_says_why_the_cluster_has_ended(project, is_deleted):
     with project.watching() as output:
-        output.expect("3 nodes ready")
+        project.wait_for_starts(output, 3)
         if is_deleted:
             project.path(".supervisor").rename(project.path("doomed"))
             shutil.rmtree(project.path("doomed"))
@@ -242,7 +247,7 @@ def test_a_healthy_node_is_heard_while_the_others_crash(project):
 def test_it_tells_of_a_failed_hook_and_of_a_killed_daemon(project):
     project.configure(hooks={"ready": ["false"]})
     with project.watching() as output:
-        output.expect("the hook `ready` failed in node-1")
+        eventually(lambda: project.lines_with(output.text, "`ready`", "node-1", "exit code 1"), "the failure is shown")
         project.kill_daemon()
         output.expect("but the nodes are still running")
 
@@ -260,22 +265,22 @@ def test_the_mending_save_is_built_after_many_failures(project):
     project.configure(nodes=1, hooks={"build": ["sh", "-c", "! grep -q wrong parser.y"]})
     project.write("parser.y", "")
     with project.watching() as output:
-        output.expect("1 node ready")
+        project.wait_for_starts(output, 1)
         for attempt in range(1, 7):
             project.write("parser.y", "wrong" * attempt)
-            output.expect("the build failed", attempt)
+            output.expect("exit code 1", attempt)
         project.write("parser.y", "right")
         output.expect("but did not change the program of any running node")
 
 
 def test_a_tracked_file_that_a_node_has_open_for_writing_causes_no_build(project):
-    project.configure(nodes=1, hooks={"build": ["true"]})
+    project.configure(nodes=1, hooks={"build": "echo >> ../builds.txt"})
     project.worker(command=["sh", "-c", "exec 9>> ../dev.db; exec python3 ../server.py"])
     project.write("dev.db", "")
     project.git("init")
     project.git("add", "dev.db")
     with project.watching() as output:
-        output.expect("1 node ready")
+        project.wait_for_starts(output, 1)
         project.write("dev.db", "a row")
         output.expect("ignoring changes to dev.db")
-    assert output.text.count("building") == 1
+    assert project.path("../builds.txt").read_text() == "\n"

@@ -118,7 +118,7 @@ let tests: [Target] =
         .tests("SmokeTests", in: "Tests/EndToEnd/smoke", on: ["Supervisor"]),
         .target(
             name: "TestSupport",
-            dependencies: ["Posix"],
+            dependencies: ["Posix", "Supervision"],
             path: "Tests/Support/TestSupport",
             swiftSettings: Optimisation.inRelease.settings,
             // Swift Build passes an executable's linker flags on to its tests, even in a debug build. The last flag wins.

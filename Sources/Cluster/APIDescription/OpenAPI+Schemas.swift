@@ -23,7 +23,7 @@ extension OpenAPI {
             "NodeState": JSONSchema.words(NodeState.allCases.map(\.rawValue)),
             "Nodes": nodeList(of: reference("Node")),
             "NodeSurroundings": NodeSurroundings.schema,
-            "NodeNames": NodeNames.schema,
+            "NodeNames": AffectedNodes.schema,
             "KeptPool": KeptPool.schema,
             "NodeResults": results(of: "Node"),
             "NodeWithDiskResults": results(of: "NodeWithDisk"),

@@ -94,37 +94,42 @@ package struct Layout: Equatable, Sendable {
         }
     }
 
-    package func nodePath(_ name: String) -> String { "\(directory)/\(name)" }
+    package func nodePath(_ name: NodeName) -> String { "\(directory)/\(name)" }
 
     /// Whether an absolute path is the folder of any node, or lies below one.
     package func isInNodeFolder(_ path: String) -> Bool {
         let directory = directory
         guard path.isBelow(directory) else { return false }
         let name = path.utf8.dropFirst(directory.utf8.count + 1).prefix { $0 != UInt8(ascii: "/") }
-        return NodeName.number(ofName: String(Substring(name))) != nil
+        return NodeName(text: Substring(name)) != nil
     }
 
     /// Returns an absolute path as cluster.yaml would name it.
     package func name(of path: String) -> String { path.relative(to: directory) }
 
-    package func poolPath(of name: String) -> String { "\(nodePath(name))/transactions.json" }
+    /// Lists the entries of the cluster's directory that have the name of a node, in the order of their numbers.
+    package func nodesWithFolders() throws(SystemCallError) -> [NodeName] {
+        try Directory.list(directory).compactMap(NodeName.init(text:)).sorted()
+    }
 
-    package func hasPoolFile(of name: String) -> Bool { (try? FileInfo(at: poolPath(of: name))) != nil }
+    package func poolPath(of name: NodeName) -> String { "\(nodePath(name))/transactions.json" }
+
+    package func hasPoolFile(of name: NodeName) -> Bool { (try? FileInfo(at: poolPath(of: name))) != nil }
 
     /// A node's standard output and standard error.
-    package func logPath(of name: String) -> String { "\(nodePath(name))/node.log" }
+    package func logPath(of name: NodeName) -> String { "\(nodePath(name))/node.log" }
 
     /// Where a node's folder is created before it is moved into place.
-    package func unfinishedNodePath(_ name: String) -> String { "\(stateFolder)/\(name).new" }
+    package func unfinishedNodePath(_ name: NodeName) -> String { "\(stateFolder)/\(name).new" }
 
     /// Where a node's folder is moved before it is deleted.
-    package func discardedNodePath(_ name: String) -> String { "\(stateFolder)/\(name).old" }
+    package func discardedNodePath(_ name: NodeName) -> String { "\(stateFolder)/\(name).old" }
 
     /// The value of ``ProcessMarker/variable`` for a node's processes.
-    package func marker(of name: String) -> String { "\(stateFolder)/\(name)" }
+    package func marker(of name: NodeName) -> String { "\(stateFolder)/\(name)" }
 
     /// The marker of the commands that run in a node besides its program, so that nobody takes them for the node.
-    package func commandMarker(of name: String) -> String { marker(of: name) + "+command" }
+    package func commandMarker(of name: NodeName) -> String { marker(of: name) + "+command" }
 
     /// Resolves a path relative to the cluster's directory.
     package func path(of path: String) -> String {

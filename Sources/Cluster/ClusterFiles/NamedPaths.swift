@@ -1,5 +1,6 @@
 import ClusterConfig
 import Posix
+import Supervision
 
 /// The paths that the texts of a cluster may name. Only the program knows which words are paths, so these are guesses, and
 /// most lead nowhere.
@@ -16,12 +17,14 @@ package struct NamedPaths: Sendable {
 
     /// Looks at the nodes' commands, hooks and variables, at the template's configuration files, and at hunt.yaml.
     package init(of plan: ClusterPlan, in layout: Layout) {
-        let nodes = (1...max(plan.nodes, plan.overrides.keys.max() ?? 1)).map(plan.node) + plan.roles.map(plan.sample)
+        let nodes =
+            NodeName.upTo(max(plan.nodes, plan.overrides.keys.max()?.number ?? 1)).map(plan.node)
+            + plan.roles.map(plan.sample)
         let texts = nodes.flatMap { $0.program.command + $0.environment.values } + plan.commands.flatMap(\.command)
         let settings = plan.templates.flatMap { Self.settingsFiles(of: $0, in: layout) }
         // Resolve paths from node-0, which never exists, so that `..` cannot lead through a symbolic link of the
         // user's.
-        let nodeFolder = layout.nodePath("node-0")
+        let nodeFolder = layout.nodePath(NodeName(0))
         for text in Set(texts) { add(text, from: nodeFolder) }
         for node in nodes where node.worker.directory != nil || !node.worker.environmentFiles.isEmpty {
             let path = node.workingPath(in: layout)

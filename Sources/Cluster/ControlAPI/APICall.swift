@@ -1,4 +1,5 @@
 import Basics
+import Supervision
 
 /// A request to the control API. A caller names the operation, and ``Route`` supplies the method and the path.
 package struct APICall: Sendable {
@@ -29,6 +30,14 @@ package struct APICall: Sendable {
         method = route.method
         target = route.path(naming: name) + (items.isEmpty ? "" : "?" + items.joined(separator: "&"))
         self.body = route.method == "GET" ? nil : body
+    }
+
+    package init(
+        _ operation: Route.Operation,
+        on node: NodeName,
+        query setParameters: (inout APIQuery) -> Void = { _ in }
+    ) {
+        self.init(operation, on: node.text, query: setParameters)
     }
 
     package static func removal(of nodes: String, keepsFolder: Bool, isForced: Bool = false) -> APICall {

@@ -1,4 +1,5 @@
 import JSON
+import Supervision
 
 /// An invalid document: one of the control API, or the state file.
 package enum DocumentError: Error, Equatable, Sendable, CustomStringConvertible {
@@ -8,6 +9,8 @@ package enum DocumentError: Error, Equatable, Sendable, CustomStringConvertible 
     /// A field has the right type but makes no sense.
     case senseless(path: String, problem: String)
     case badParameter(name: String, text: String, expected: String)
+    /// A word that should stand for nodes does not.
+    case unknownNode(String)
 
     package var description: String {
         switch self {
@@ -15,6 +18,7 @@ package enum DocumentError: Error, Equatable, Sendable, CustomStringConvertible 
         case .badField(let path, let expected): "\(path): expected \(expected)"
         case .senseless(let path, let problem): "\(path): \(problem)"
         case .badParameter(let name, let text, let expected): "\(name) is \"\(text)\"; expected \(expected)"
+        case .unknownNode(let word): "there is no node \(word)"
         }
     }
 }
@@ -99,6 +103,15 @@ package struct FieldReader {
     package func string(_ name: String) throws(DocumentError) -> String {
         guard let string = value[name]?.string else { throw bad(name, "a string") }
         return string
+    }
+
+    package func node(_ name: String) throws(DocumentError) -> NodeName {
+        guard let node = NodeName(linkEnd: try string(name)) else { throw bad(name, "the name of a node") }
+        return node
+    }
+
+    package func nodes(_ name: String) throws(DocumentError) -> [NodeName] {
+        try array(name, of: "names of nodes") { $0.string.flatMap(NodeName.init(linkEnd:)) }
     }
 
     package func bool(_ name: String) throws(DocumentError) -> Bool {
@@ -232,6 +245,9 @@ extension JSONValue {
     }
 
     package static func integer(_ value: some BinaryInteger) -> JSONValue { .number(JSONNumber(value)) }
+
+    package static func node(_ name: NodeName) -> JSONValue { .string(name.text) }
+    package static func nodes(_ names: [NodeName]) -> JSONValue { .array(names.map(node)) }
 
     /// Returns this object with one more member.
     package func adding(_ name: String, _ value: JSONValue) -> JSONValue {

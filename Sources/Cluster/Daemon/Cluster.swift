@@ -283,7 +283,7 @@ package final class Cluster {
         switch event {
         case .launched:
             nodes.hasRunNodes = true
-            nodes.pendingSteps.launched(node.number)
+            nodes.pendingSteps.launched(node.name)
             parts.mesh.change { $0.launched(node.name, at: parts.loop.now) }
         case .vacated: copier.finishDelayedCopy(to: node)
         case .settingsChanged(let old):
@@ -308,7 +308,7 @@ package final class Cluster {
         case .answered: parts.waiters.hasChanged = true
         case .exited(let status):
             let onDemandPeers = parts.network.onDemandPeers(of: node.name)
-            parts.network.exited(node.number)
+            parts.network.exited(node.name)
             parts.mesh.change {
                 $0.processEnded(
                     of: node.name,

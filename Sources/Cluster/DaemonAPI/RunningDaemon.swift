@@ -6,6 +6,7 @@ import Daemon
 import EventLoop
 import NodeDisk
 import Posix
+import Supervision
 import Transport
 import WireCalls
 
@@ -49,7 +50,7 @@ struct RunningDaemon {
             try Preflight.checkRestart(of: record, by: plan, in: layout, Loopback(hosts: plan.separateHosts))
         }
         do throws(SystemCallError) {
-            var stopped: [String] = []
+            var stopped: [NodeName] = []
             if isForStopping, var known = record, !DescriptorNeed(known.nodes.count, of: plan).fits() {
                 stopped = try LowDescriptorStop(layout: layout).perform(on: &known, by: plan)
                 record = known

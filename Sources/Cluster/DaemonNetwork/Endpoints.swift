@@ -25,16 +25,16 @@ final class Endpoint {
         disk = NodeDisk(loop)
     }
 
-    var name: String { settings.name }
+    var name: NodeName { settings.name }
 }
 
 /// The input of the network, which all its parts read: the nodes, and the faults between them.
 final class Endpoints {
-    private var byName: [String: Endpoint] = [:]
+    private var byName: [NodeName: Endpoint] = [:]
     var faults = Faults() {
         didSet { slowedSenders = faults.slowedSenders }
     }
-    private(set) var slowedSenders: Set<String> = []
+    private(set) var slowedSenders: Set<NodeName> = []
 
     /// Ordered by number.
     private(set) var all: [Endpoint] = []
@@ -44,7 +44,7 @@ final class Endpoints {
     /// Handshakes ignore total loss in only one direction. Otherwise a one-way fault would block both.
     func roundTrip(of dial: Dial) -> Duration? {
         if dial.from == dial.to { return .zero }
-        let (from, to) = dial.names
+        let (from, to) = (dial.from, dial.to)
         let ways = [faults.impairment(from: from, to: to), faults.impairment(from: to, to: from)]
         if faults.cut(from, to) == .silent || ways.allSatisfy({ $0.loss == 1 && $0.retransmits }) { return nil }
         let delay = ways.reduce(0) { $0 + $1.delayMilliseconds }
@@ -52,14 +52,14 @@ final class Endpoints {
         return one.settings.place.roundTrip(to: other.settings.place) + .milliseconds(delay)
     }
 
-    subscript(name: String) -> Endpoint? {
+    subscript(name: NodeName) -> Endpoint? {
         get { byName[name] }
         set {
             if let old = exchange(&byName[name], with: newValue) { all.removeAll { $0 === old } }
             guard let newValue else { return }
             all.insert(
                 newValue,
-                at: all.lastIndex { $0.settings.number < newValue.settings.number }.map { $0 + 1 } ?? 0
+                at: all.lastIndex { $0.settings.name < newValue.settings.name }.map { $0 + 1 } ?? 0
             )
         }
     }

@@ -1,6 +1,7 @@
 import ClusterFiles
 import ControlAPI
 import Posix
+import Supervision
 import WireCalls
 import WireModel
 
@@ -55,12 +56,12 @@ extension Network {
     }
 
     /// Returns why one of these faults cannot affect the traffic of its link; nil if nothing rules any of them out.
-    func firstObstacle(to impaired: [(from: String, to: String, impairment: LinkImpairment)]) -> Sentence? {
+    func firstObstacle(to impaired: [(from: NodeName, to: NodeName, impairment: LinkImpairment)]) -> Sentence? {
         let selective = impaired.filter { $0.impairment.losesMessages || $0.impairment.needsDatagrams }
         guard hasWire, !selective.isEmpty else { return nil }
         var open = OpenSockets(book)
         let datagramUsers = endpoints.all.filter { node in
-            node.hasExchangedDatagrams || open.of(node.settings.number).contains { $0.transport == .udp }
+            node.hasExchangedDatagrams || open.of(node.settings.name).contains { $0.transport == .udp }
         }
         let names = Set(datagramUsers.map(\.name))
         // The wire does not report what the client speaks, so its links are skipped.
@@ -123,11 +124,11 @@ extension Network {
         try require(for: purpose)
     }
 
-    package func noteStopForClock(of name: String) { intercepted.interrupted.stoppedForClock.insert(name) }
+    package func noteStopForClock(of name: NodeName) { intercepted.interrupted.stoppedForClock.insert(name) }
 
-    package func noteWriteStoppedForClock(of name: String) { intercepted.interrupted.stoppedInWrite.insert(name) }
+    package func noteWriteStoppedForClock(of name: NodeName) { intercepted.interrupted.stoppedInWrite.insert(name) }
 
-    package func disk(of name: String) -> NodeDisk? { endpoints[name]?.disk }
+    package func disk(of name: NodeName) -> NodeDisk? { endpoints[name]?.disk }
 
     var interceptsSyncs: Bool { pageCache != nil || plan.wire == .all && allowsSlowDisks }
 

@@ -20,7 +20,7 @@ extension Network {
     /// The latest attempts to connect to another node that have failed, the oldest first.
     package var failedDials: [FailedDial] { connector.failures.dials }
 
-    package func onDemandPeers(of node: String) -> Set<String> { links.onDemandPeers(of: node) }
+    package func onDemandPeers(of node: NodeName) -> Set<NodeName> { links.onDemandPeers(of: node) }
 
     /// Fills in the wire, the nodes' sockets, and what faults do not reach.
     package func describe(in status: inout ClusterStatus) {
@@ -52,7 +52,7 @@ extension Network {
         guard intercepts else { return }
         var open = OpenSockets(book)
         for (index, node) in status.nodes.enumerated() {
-            status.nodes[index].listens = open.described(of: node.number)
+            status.nodes[index].listens = open.described(of: node.name)
             guard let calls = node.pid.flatMap({ intercepted[pid: $0] }) else { continue }
             status.nodes[index].guardedPID = calls.signalGuard.guardedProcess(under: calls.pid).map(Int.init)
         }
@@ -69,7 +69,7 @@ extension Network {
         guard !faults.isEmpty || book.places.values.contains(where: \.delaysMessages) else { return nil }
         let uses = book.outsideServers
         if uses.isEmpty { return nil }
-        let nodes = Set(uses.map(\.node)).map(NodeName.name)
+        let nodes = uses.map(\.node).distinct
         let servers = ReadableText.few(Set(uses.map { "\($0.address)" }).sorted())
         return
             "\(nodes: nodes) talked to \(servers) outside the cluster. "

@@ -179,12 +179,12 @@ extension Network {
         wire.shareBook()
         // The book names only unusual places and aliases, and the earlier daemon may have had other ones.
         for node in endpoints.all.map(\.settings) {
-            wire.share(.placed(node: node.number, node.place))
-            wire.share(.aliased(node: node.number, book.aliases.byNode[node.number] ?? NodeAliases()))
+            wire.share(.placed(node: node.name, node.place))
+            wire.share(.aliased(node: node.name, book.aliases.byNode[node.name] ?? NodeAliases()))
         }
         publishPorts()
         // The wire process does not know of exits that no daemon has seen.
-        for node in endpoints.all where node.pid == nil { exited(node.settings.number) }
+        for node in endpoints.all where node.pid == nil { exited(node.settings.name) }
         recovery.enterUnknownListeners()
         recovery.closeUnobservedConnections()
     }

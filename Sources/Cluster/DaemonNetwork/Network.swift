@@ -34,7 +34,7 @@ package final class Network {
     package var opensPublishedPorts = true
     package private(set) lazy var traps = TrapRequests(wire.process)
     /// The bytes that the wire process has counted, by node.
-    package internal(set) var traffic = TrafficPoll<[String: PeerTraffic]>()
+    package internal(set) var traffic = TrafficPoll<[NodeName: PeerTraffic]>()
 
     private(set) var plan: ClusterPlan
     let layout: Layout
@@ -89,7 +89,7 @@ package final class Network {
     /// Makes the command of `run` a member of the network.
     package func admitClient() throws(SystemCallError) {
         clientGate = try ClientGate(layout, connector, wire.process)
-        book.record(.added(node: NodeName.clientNumber, ports: []))
+        book.record(.added(node: .client, ports: []))
     }
 
     // MARK: Nodes
@@ -105,12 +105,12 @@ package final class Network {
             endpoints[node.name] = Endpoint(node, loop)
         }
         guard keepsBook else { return }
-        book.record(.added(node: node.number, ports: node.listeningPorts))
-        if node.place != book.places[node.number] ?? NetworkPlace() {
-            book.record(.placed(node: node.number, node.place))
+        book.record(.added(node: node.name, ports: node.listeningPorts))
+        if node.place != book.places[node.name] ?? NetworkPlace() {
+            book.record(.placed(node: node.name, node.place))
         }
-        let hasNewAliases = aliases != book.aliases.byNode[node.number] ?? NodeAliases()
-        if hasNewAliases { book.record(.aliased(node: node.number, aliases)) }
+        let hasNewAliases = aliases != book.aliases.byNode[node.name] ?? NodeAliases()
+        if hasNewAliases { book.record(.aliased(node: node.name, aliases)) }
         // A node that keeps its ports may have another program now.
         if hasNewAliases || !aliases.published.isEmpty { publishPorts() }
     }
@@ -119,27 +119,27 @@ package final class Network {
     func publishPorts() {
         guard opensPublishedPorts, wire.sharesBook else { return }
         let published = book.aliases.published
-        let privatePorts = published.filter { endpoints[NodeName.name(of: $0.value.node)]?.settings.isBuiltIn == true }
+        let privatePorts = published.filter { endpoints[$0.value.node]?.settings.isBuiltIn == true }
         wire.process.send(.publish(ports: published.keys.map(Int.init), privatePorts: privatePorts.keys.map(Int.init)))
     }
 
     /// The wire process, which holds the published ports.
     package var publisher: Int32? { wire.process.pid }
 
-    package func exited(_ number: Int) {
-        if keepsBook { book.record(.exited(node: number)) }
+    package func exited(_ name: NodeName) {
+        if keepsBook { book.record(.exited(node: name)) }
     }
 
     package func remove(_ node: NodeSettings) {
         update(node.name, state: .stopped, pid: nil)
         endpoints[node.name] = nil
-        if keepsBook { book.record(.removed(node: node.number)) }
+        if keepsBook { book.record(.removed(node: node.name)) }
         publishPorts()
         wire.process.send(.forgetTraffic(node: node.name))
     }
 
     /// Updates the links and the held connections of a node whose state may have changed.
-    package func update(_ name: String, state: NodeState, pid: Int32?) {
+    package func update(_ name: NodeName, state: NodeState, pid: Int32?) {
         guard let node = endpoints[name] else { return }
         node.state = state
         node.pid = pid
@@ -150,7 +150,7 @@ package final class Network {
         case .ready:
             // On a busy machine, `listen` may take longer than the attempts that follow the call.
             connector.retryHeldConnections(to: name)
-            if book.sockets(of: node.settings.number).isEmpty { remarkIf32Bit(node) }
+            if book.sockets(of: node.settings.name).isEmpty { remarkIf32Bit(node) }
         case .created, .stopping, .stopped, .backoff, .failed: connector.cancelHeldConnections(to: name)
         }
     }
@@ -161,13 +161,13 @@ package final class Network {
         let text =
             " runs a 32-bit program, so the supervisor does not see its traffic, "
             + "and network faults do not affect it"
-        book.remark([.node(node.name), .text(text)], on: [node.settings.number])
+        book.remark([.node(node.name), .text(text)], on: [node.settings.name])
     }
 
     // MARK: Processes
 
     /// Spawns a node's program, with its calls intercepted if they have to be.
-    package func spawn(_ request: SpawnRequest, for name: String) throws(SpawnError) -> ProcessHandle {
+    package func spawn(_ request: SpawnRequest, for name: NodeName) throws(SpawnError) -> ProcessHandle {
         endpoints[name]?.wasRefusedRing = false
         endpoints[name]?.refusedPort = nil
         guard intercepts else { return try request.spawn() }
@@ -177,7 +177,7 @@ package final class Network {
     /// Spawns a hook, a readiness check or a sealed job, which sees the loopback as its node does.
     ///
     /// Only this daemon answers these calls. If it is killed, they fail, so a job cannot leave its seal then.
-    package func spawnCommand(_ request: SpawnRequest, in number: Int, behind seal: Seal? = nil) throws(SpawnError)
+    package func spawnCommand(_ request: SpawnRequest, in name: NodeName, behind seal: Seal? = nil) throws(SpawnError)
         -> ProcessHandle
     {
         let observer: CommandCalls.SyncObserver = { [unowned self] path, done in
@@ -186,7 +186,7 @@ package final class Network {
         }
         return try CommandCalls.spawn(
             request,
-            on: number,
+            on: name,
             book,
             loop,
             CommandCalls.Observers(syncs: pageCache != nil && intercepts ? observer : nil),
@@ -208,7 +208,7 @@ package final class Network {
     }
 
     /// Ends the guard of a node's thread, so that a debugger can attach. Returns that node; nil if the thread has no guard.
-    package func makeWay(forDebuggerOf thread: Int32) -> String? {
+    package func makeWay(forDebuggerOf thread: Int32) -> NodeName? {
         guard intercepts, GuardThread(of: thread) != nil, let process = GuardThread.process(of: thread) else {
             return nil
         }
@@ -219,15 +219,15 @@ package final class Network {
         return owner?.node
     }
 
-    package func wasRefusedRing(_ name: String) -> Bool { endpoints[name]?.wasRefusedRing == true }
+    package func wasRefusedRing(_ name: NodeName) -> Bool { endpoints[name]?.wasRefusedRing == true }
 
     /// Returns why a node's process has not got the port that it has last asked for; nil if it has, or if nobody knows.
     package func refusalOfPort(to node: NodeSettings) -> LastExit.Explanation? {
-        endpoints[node.name]?.refusedPort?.explanation(for: node.number, book)
+        endpoints[node.name]?.refusedPort?.explanation(for: node.name, book)
     }
 
-    package func openSockets(of number: Int) -> [Binding] {
+    package func openSockets(of name: NodeName) -> [Binding] {
         var open = OpenSockets(book)
-        return open.of(number)
+        return open.of(name)
     }
 }

@@ -69,15 +69,15 @@ struct ChangeNotes {
     }
 
     /// Groups the named nodes by a list of theirs, and leaves out those whose list is empty.
-    private func groups(of names: [String]?, by items: (Comparison.Node) -> [String]) -> [Group] {
+    private func groups(of names: [NodeName]?, by items: (Comparison.Node) -> [String]) -> [Group] {
         let wanted = names.map(Set.init)
         let nodes = comparison.nodes.filter { wanted?.contains($0.name) != false && !items($0).isEmpty }
         return Dictionary(grouping: nodes, by: items).map { ($1, $0) }
-            .sorted { NodePair.isBefore($0.nodes[0].name, $1.nodes[0].name) }
+            .sorted { $0.nodes[0].name < $1.nodes[0].name }
     }
 
     /// Why `up --update` has restarted these nodes.
-    func restarts(of names: [String]) -> [String] {
+    func restarts(of names: [NodeName]) -> [String] {
         // A node that comes after a job stays down if that fails.
         let verb = comparison.nodes.contains(where: \.isJob) ? "restarting" : "restarted"
         return groups(of: names, by: \.changesOfServer).map { nodes, items in
@@ -86,7 +86,7 @@ struct ChangeNotes {
     }
 
     /// Which inherited variables these nodes have got anew with their start.
-    func newVariables(of names: [String]) -> [String] {
+    func newVariables(of names: [NodeName]) -> [String] {
         groups(of: names, by: \.changedVariables).map { nodes, items in
             "\(text(of: nodes)) \(nodes.count == 1 ? "was" : "were") started with the environment variables of "
                 + "your current shell, which differ from the earlier ones: \(Self.differences(in: items))"
@@ -111,14 +111,14 @@ struct ChangeNotes {
     }
 
     /// What these nodes have got with their start.
-    func renewals(of names: [String]) -> [String] {
+    func renewals(of names: [NodeName]) -> [String] {
         groups(of: names, by: \.changesOfServer).map {
             "started \(text(of: $0)) with your changes to \(Self.list(ofChanges: $1))"
         }
     }
 
     /// The same as the end of a sentence that names these nodes.
-    func suffix(for names: [String]) -> String {
+    func suffix(for names: [NodeName]) -> String {
         let all = groups(of: names, by: \.changed)
         if all.count == 1, all[0].nodes.count == names.count {
             return " with your changes to \(Self.list(ofChanges: all[0].items))"
@@ -127,7 +127,7 @@ struct ChangeNotes {
     }
 
     /// Which changes of the template these nodes do not get; nil for all nodes.
-    func keptFiles(of names: [String]?) -> [String] {
+    func keptFiles(of names: [NodeName]?) -> [String] {
         groups(of: names, by: \.kept).map { nodes, items in
             let (keep, folder) =
                 nodes.count == 1 ? ("keeps its", "the node's folder") : ("keep their", "the nodes' folders")
@@ -164,7 +164,7 @@ struct ChangeNotes {
     }
 
     /// What the files say and the cluster does not do, with the command that applies it.
-    func unapplied(paused: [String] = []) -> [String] {
+    func unapplied(paused: [NodeName] = []) -> [String] {
         if let problem = comparison.problem {
             return ["your changes have not been applied: \(problem.text(with: labels))"]
         }
@@ -188,7 +188,7 @@ struct ChangeNotes {
     }
 
     /// Says how to update the servers without running a job; nil unless both are out of date.
-    private func adviceOnSparingJobs(paused: [String]) -> String? {
+    private func adviceOnSparingJobs(paused: [NodeName]) -> String? {
         let behind = comparison.nodes.filter { !$0.outOfDate.isEmpty }
         let servers = behind.filter { !$0.isJob }
         guard !servers.isEmpty, servers.count < behind.count, canRestartOneByOne(servers, paused: paused) else {
@@ -199,12 +199,12 @@ struct ChangeNotes {
     }
 
     /// Nodes get new ports or a new role only together, and a paused node would hold up the others.
-    private func canRestartOneByOne(_ servers: [Comparison.Node], paused: [String]) -> Bool {
+    private func canRestartOneByOne(_ servers: [Comparison.Node], paused: [NodeName]) -> Bool {
         paused.isEmpty && servers.allSatisfy { Set($0.outOfDate).isDisjoint(with: ["port", "ports", "role"]) }
     }
 
     /// Warns that an update would restart several members of a role at once; nil if it would not, or if that is harmless.
-    private func noteOnRestartingAtOnce(paused: [String]) -> String? {
+    private func noteOnRestartingAtOnce(paused: [NodeName]) -> String? {
         let servers = comparison.nodes.filter { !$0.outOfDate.isEmpty && !$0.isJob }
         if Advice.peers(among: servers).allSatisfy(\.comesWithSupervisor) { return nil }
         let warning =
@@ -253,7 +253,7 @@ struct ChangeNotes {
 }
 
 extension ClusterStatus {
-    var pausedNodes: [String] { nodes.filter { $0.state == .paused }.map(\.name) }
+    var pausedNodes: [NodeName] { nodes.filter { $0.state == .paused }.map(\.name) }
 }
 
 extension Comparison.Node {

@@ -10,7 +10,7 @@ enum OverriddenVariables {
         let shell = CurrentProcess.environment()
         var overridden: Set<String> = []
         var valuesByFiles: [[String]: [String: String]] = [:]
-        for node in stride(from: 1, through: plan.nodes, by: 1).map(plan.node) where !node.isBuiltIn {
+        for node in plan.nodeNames.map(plan.node) where !node.isBuiltIn {
             let files = node.worker.environmentFiles
             // If a file cannot be read, the node's start reports that.
             let values = valuesByFiles[files] ?? (try? node.variablesOfFiles(in: layout, inheriting: shell)) ?? [:]

@@ -4,6 +4,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
+import Supervision
 
 /// `up --watch`: builds and applies each save, as `up --update` would, but leaves stopped and removed nodes alone.
 final class WatchMode {
@@ -129,7 +130,7 @@ final class WatchMode {
     }
 
     /// Returns the nodes that are being started; nil if the daemon has refused.
-    private func update(_ client: ControlClient, before: Comparison, hasBuilt: Bool) throws(Failure) -> [String]? {
+    private func update(_ client: ControlClient, before: Comparison, hasBuilt: Bool) throws(Failure) -> [NodeName]? {
         let start = Timestamp.now().milliseconds
         for path in state.pending {
             do {
@@ -138,7 +139,7 @@ final class WatchMode {
                 console.note("Python may still use the earlier version of \(File.split(path).name): \(error)")
             }
         }
-        let added: NodeNames
+        let added: AffectedNodes
         do {
             added = try client.addNodes(AddNodes(.present, environment: shell), .update)
         } catch {

@@ -52,8 +52,8 @@ enum Config {
 
     /// Returns what `up` would refuse in each template. These are only warnings, because a build may yet make the files.
     private static func problemsOfTemplates(_ plan: ClusterPlan, _ layout: Layout) -> [String] {
-        let nodes = (1...plan.nodes).map(plan.node)
-        return nodes.filter { $0.role?.index ?? $0.number == 1 }.reduce(into: []) { problems, node in
+        let nodes = plan.nodeNames.map(plan.node)
+        return nodes.filter { $0.role?.index ?? $0.name.number == 1 }.reduce(into: []) { problems, node in
             do throws(APIError) {
                 _ = try TemplateFolder.load(node.template, layout).render(node.values(among: nodes))
             } catch {

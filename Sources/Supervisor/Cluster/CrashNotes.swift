@@ -2,6 +2,7 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Supervision
 
 /// Tells of each node that crashes or is given up, and of each hook that fails, for `up --foreground` and `--watch`.
 struct CrashNotes {
@@ -23,7 +24,7 @@ struct CrashNotes {
     /// Returns a note for each crash, and for each node that was given up, since the last call.
     ///
     /// - Parameter explained: the nodes that only repeat a crash of which the user has been told.
-    mutating func take(besides explained: Set<String>, _ client: ControlClient) throws(Failure) -> [String] {
+    mutating func take(besides explained: Set<NodeName>, _ client: ControlClient) throws(Failure) -> [String] {
         var news: [ClusterEvent] = []
         do {
             while let next = try events?.next(until: .origin) {
@@ -43,7 +44,7 @@ struct CrashNotes {
     }
 
     /// - Parameter nodes: the status of the nodes, for the advice on one that was given up.
-    private func note(on event: ClusterEvent, besides explained: Set<String>, _ nodes: [NodeStatus]) -> String? {
+    private func note(on event: ClusterEvent, besides explained: Set<NodeName>, _ nodes: [NodeStatus]) -> String? {
         let labels = roles.read()
         let message = event.message.text(with: labels)
         if event.kind == .hookFailed { return ReadableText.harmless(message) }

@@ -3,6 +3,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
+import Supervision
 
 extension Verb {
     static let down = Verb(
@@ -60,7 +61,7 @@ enum Down {
         if invocation.wantsJSON { try invocation.console.print(result.json) }
         for path in result.left { invocation.console.note("did not delete \(path)") }
         let labels = invocation.console.labels
-        let hasData = { (node: String) in keep || result.kept.contains(node) }
+        let hasData = { (node: NodeName) in keep || result.kept.contains(node) }
         if result.killed.contains(where: hasData) {
             invocation.console.note(
                 "warning: \(labels.few(result.killed)) did not exit in time and had to be killed, "

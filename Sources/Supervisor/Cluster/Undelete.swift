@@ -71,9 +71,7 @@ enum Undelete {
         var documents: [JSONValue] = []
         for entry in entries {
             let items = try reporting(entry.items())
-            let nodes = items.compactMap { if case .folder(let node) = $0 { node } else { nil } }.sorted(
-                by: NodePair.isBefore
-            )
+            let nodes = items.compactMap { if case .folder(let node) = $0 { node } else { nil } }.sorted()
             // Without its record, an entry is still listed. Its nodes then have their plain names.
             let labels = NodeLabels((try? entry.record())?.aliases ?? [:])
             let age = Double(Timestamp.now().milliseconds - entry.time.milliseconds) / 1_000
@@ -85,7 +83,7 @@ enum Undelete {
             table.append(cells.map { Table.Cell($0) })
             documents.append([
                 "number": .integer(entry.number), "command": .string(entry.command.rawValue),
-                "time": .string("\(entry.time)"), "bytes": .integer(size), "nodes": .strings(nodes),
+                "time": .string("\(entry.time)"), "bytes": .integer(size), "nodes": .nodes(nodes),
                 "path": .string(entry.path),
             ])
         }

@@ -147,7 +147,7 @@ enum Link {
     /// Returns a line with the round trip of a single link, if both of its nodes have a region.
     private static func distance(_ ends: LinkEnds, _ status: ClusterStatus) -> [String] {
         let pairs = ends.pairs(in: status)
-        func region(of name: String) -> Region? { status.nodes.first { $0.name == name }?.region }
+        func region(of name: NodeName) -> Region? { status.nodes.first { $0.name == name }?.region }
         guard pairs.count == 1, let one = region(of: pairs[0].0), let other = region(of: pairs[0].1) else { return [] }
         let way = one == other ? "within \(one.rawValue)" : "between \(one.rawValue) and \(other.rawValue)"
         return ["a round trip \(way) takes \(ReadableText.span(one.roundTrip(to: other))) without faults"]
@@ -204,7 +204,7 @@ enum LinkOrder: Equatable {
     }
 
     /// Sets the faults between two nodes.
-    func apply(to faults: inout Faults, _ one: String, _ other: String) throws(FaultError) {
+    func apply(to faults: inout Faults, _ one: NodeName, _ other: NodeName) throws(FaultError) {
         switch self {
         case .show: break
         case .takeDown(let silently): try faults.takeDown(one, other, silently: silently)
@@ -304,7 +304,7 @@ struct LinkEnds: Equatable {
     }
 
     /// Returns the pairs of different nodes, in the order of the operands.
-    func pairs(in status: ClusterStatus) -> [(String, String)] {
+    func pairs(in status: ClusterStatus) -> [(NodeName, NodeName)] {
         let all = status.servers.map(\.name)
         return from.names(outOf: all).flatMap { one in
             to.names(outOf: all).filter { $0 != one }.map { (one, $0) }

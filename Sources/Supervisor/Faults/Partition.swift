@@ -1,5 +1,6 @@
 import CommandKit
 import ControlAPI
+import Supervision
 
 extension Verb {
     static let partition = Verb(
@@ -58,7 +59,7 @@ enum Partition {
     ///
     /// If there is a `|` or a `/` anywhere, these separate the groups, and words between them belong together: `1,2 / 3`,
     /// `'1,2|3'`, `1 2 / 3`. Otherwise each word is a group: `1,2 3`, also typed as `1, 2 3`.
-    static func groups(_ operands: [String], of verb: Verb) throws(Failure) -> [[String]] {
+    static func groups(_ operands: [String], of verb: Verb) throws(Failure) -> [[NodeName]] {
         let bars: Set<Character> = ["|", "/"]
         let hasBars = operands.contains { $0.contains(where: bars.contains) }
         let texts =
@@ -68,7 +69,7 @@ enum Partition {
         return try texts.map { text throws(Failure) in
             let nodes = text.split { $0 == "," || $0 == " " }
             if nodes.isEmpty { throw Failure.usage("a group has no nodes", of: verb) }
-            var names: [String] = []
+            var names: [NodeName] = []
             for node in nodes { names += try NodeSelection.names(String(node), of: verb, orClient: true) }
             return names
         }

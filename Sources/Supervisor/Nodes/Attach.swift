@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import Inspect
 import Posix
+import Supervision
 
 extension Verb {
     static let attach = Verb(
@@ -71,7 +72,7 @@ enum Attach {
         return true
     }
 
-    private static func input(of name: String, _ client: ControlClient) throws(Failure) -> FileDescriptor {
+    private static func input(of name: NodeName, _ client: ControlClient) throws(Failure) -> FileDescriptor {
         let status = try client.status()
         guard let node = status.nodes.first(where: { $0.name == name }) else { throw .noNodes([name]) }
         let advice: Sentence = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor up --update"

@@ -53,7 +53,7 @@ enum Kill {
         let share = try invocation.arguments.share(torn, of: invocation.verb)
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
-        let names = selection.names(outOf: try client.status().servers.map(\.name)).joined(separator: ",")
+        let names = selection.names(outOf: try client.status().servers.map(\.name)).map(\.text).joined(separator: ",")
         let call = APICall(.cutPower) {
             $0.nodeList = names
             $0.downtime = time

@@ -5,6 +5,7 @@ import CommandKit
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 /// The common part of `start`, `stop`, `restart`, `kill`, `pause` and their like: requests the operation for each node, then
 /// waits until the status shows its effect.
@@ -50,7 +51,7 @@ struct NodeAction: Sendable {
 
     /// Returns the nodes to act on: the selected ones, and in an update the jobs with `job: always` that come before them.
     func names(of selection: NodeSelection, _ client: ControlClient, _ invocation: Invocation) throws(Failure)
-        -> [String]
+        -> [NodeName]
     {
         let updates = startsNodes && invocation.arguments.has(ChangeNotes.option)
         let inRanges = startsNodes ? try NodeSelection.namesOnlyInRanges(of: invocation) : []
@@ -111,7 +112,7 @@ struct NodeAction: Sendable {
     }
 
     func perform(
-        on names: [String],
+        on names: [NodeName],
         _ client: ControlClient,
         _ console: Console,
         until deadline: Instant
@@ -134,8 +135,8 @@ struct NodeAction: Sendable {
     }
 
     /// Returns the dependencies that the daemon has started together with the named nodes.
-    private func earlierNodes(startedWith names: [String], after before: ClusterStatus, _ client: ControlClient)
-        throws(Failure) -> [String]
+    private func earlierNodes(startedWith names: [NodeName], after before: ClusterStatus, _ client: ControlClient)
+        throws(Failure) -> [NodeName]
     {
         let isAtRest = { (node: NodeStatus) in [.created, .stopped, .failed].contains(node.state) }
         let resting = before.nodes.filter { $0.role != nil && isAtRest($0) && !$0.isDone && !names.contains($0.name) }
@@ -147,7 +148,7 @@ struct NodeAction: Sendable {
     /// Returns when the daemon has carried out the requests. A restarted node, for instance, has a new process then, but need
     /// not be ready.
     func begin(
-        on names: [String],
+        on names: [NodeName],
         in status: ClusterStatus,
         _ client: ControlClient,
         until deadline: Instant
@@ -170,14 +171,14 @@ struct NodeAction: Sendable {
 
     /// Sends all requests before reading the first response: the daemon responds only when a node is done.
     private func request(
-        for names: some Sequence<String>,
+        for names: some Sequence<NodeName>,
         _ layout: Layout,
         _ waiter: DaemonWaiter,
         _ report: inout NodeReport
     ) throws(Failure) {
         let requests = try names.map { name throws(Failure) in
             let client = try ControlClient(layout, waiter)
-            try client.send(APICall(operation, on: name, body: body, query: parameters))
+            try client.send(APICall(operation, on: name.text, body: body, query: parameters))
             return (name, client)
         }
         for (name, client) in requests {
@@ -194,12 +195,12 @@ struct NodeAction: Sendable {
 
     private func wait(
         for report: inout NodeReport,
-        _ before: [String: NodeStatus],
+        _ before: [NodeName: NodeStatus],
         _ watch: StatusWaiter,
         until deadline: Instant
     ) throws(Failure) {
         let accepted = report.done
-        let outcomes = { (status: ClusterStatus) -> [(String, Outcome)] in
+        let outcomes = { (status: ClusterStatus) -> [(NodeName, Outcome)] in
             let now = Self.byName(status)
             return accepted.map { name in
                 if startsNodes, status.mesh.blocked > 0, let node = now[name], !node.waitsFor.isEmpty {
@@ -230,7 +231,7 @@ struct NodeAction: Sendable {
         }
     }
 
-    private static func byName(_ status: ClusterStatus) -> [String: NodeStatus] {
+    private static func byName(_ status: ClusterStatus) -> [NodeName: NodeStatus] {
         Dictionary(status.nodes.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
     }
 }
@@ -254,7 +255,7 @@ extension ClusterStatus {
     ///
     /// The order matters if the nodes have different roles. For `start`, it also matters within one role, because the
     /// role's dependencies start first.
-    fileprivate func nodesNeedingOrder(among names: [String], for operation: Route.Operation) -> [String]? {
+    fileprivate func nodesNeedingOrder(among names: [NodeName], for operation: Route.Operation) -> [NodeName]? {
         let roles = Dictionary(uniqueKeysWithValues: nodes.compactMap { node in node.role.map { (node.name, $0) } })
         let named = names.filter { roles[$0] != nil }.distinct
         let count = operation == .start ? named.count : Set(named.compactMap { roles[$0] }).count

@@ -7,24 +7,24 @@ import Supervision
 struct NodeReport {
     /// The past participle for the report, such as `stopped`.
     private let participle: String
-    private(set) var done: [String]
-    private(set) var failures: [(node: String, failure: Failure)] = []
+    private(set) var done: [NodeName]
+    private(set) var failures: [(node: NodeName, failure: Failure)] = []
     /// The cluster after a start or a restart.
     var status: ClusterStatus?
     /// The pools that removed nodes could not hand over.
     var keptPools: [KeptPool] = []
     /// The nodes for which `start` had nothing to do. They succeed, but the report does not call them started.
-    var alreadyRunning: Set<String> = []
+    var alreadyRunning: Set<NodeName> = []
     private var news: ChangeNotes?
 
-    init(_ done: [String], _ participle: String) {
+    init(_ done: [NodeName], _ participle: String) {
         self.done = done
         self.participle = participle
     }
 
     /// Runs `body`, and records its success or failure for the node. Throws only if the daemon has exited, because the
     /// requests for the remaining nodes would then fail too.
-    mutating func note(_ node: String, _ body: () throws(Failure) -> Void) throws(Failure) {
+    mutating func note(_ node: NodeName, _ body: () throws(Failure) -> Void) throws(Failure) {
         do {
             try body()
             done.append(node)
@@ -40,14 +40,14 @@ struct NodeReport {
     ///   - ignoringTimeout: true if the caller goes on to report the nodes' states, which tell the user more.
     ///   - call: returns the request for the list of the nodes.
     mutating func note(
-        _ nodes: [String],
+        _ nodes: [NodeName],
         _ client: ControlClient,
         ignoringTimeout: Bool = false,
         call: (String) -> APICall
     )
         throws(Failure)
     {
-        let list = nodes.compactMap(NodeName.number(ofName:)).map(String.init).joined(separator: ",")
+        let list = nodes.map { String($0.number) }.joined(separator: ",")
         let results: [Failure?]
         do throws(Failure) {
             let bytes = try client.request(call(list), lacking: "not all nodes are \(participle)")
@@ -63,10 +63,10 @@ struct NodeReport {
     }
 
     /// Adds the nodes that the daemon has started before the named ones.
-    mutating func add(earlier nodes: [String]) { done = nodes + done }
+    mutating func add(earlier nodes: [NodeName]) { done = nodes + done }
 
     /// Replaces a node's success by a failure.
-    mutating func fail(_ node: String, _ failure: Failure) {
+    mutating func fail(_ node: NodeName, _ failure: Failure) {
         done.removeAll { $0 == node }
         failures.append((node, failure))
     }
@@ -92,7 +92,7 @@ struct NodeReport {
             // Put the node's name before the message, unless the message already contains it. Compare whole words, so
             // that a message about node-12 is not mistaken for one about node-1.
             let words = failure.message.plain.split { !$0.isLetter && !$0.isNumber && $0 != "-" }
-            return words.contains(node[...]) ? failure.message : "\(node: node): \(failure.message)"
+            return words.contains(node.text[...]) ? failure.message : "\(node: node): \(failure.message)"
         }
         let code = done.isEmpty ? first.exitCode : .someOnly
         throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
@@ -117,12 +117,12 @@ struct NodeReport {
 
     private var json: JSONValue {
         let failed = failures.map { failure -> JSONValue in
-            ["node": .string(failure.node), "message": .string(failure.failure.message.plain)]
+            ["node": .node(failure.node), "message": .string(failure.failure.message.plain)]
         }
         let named = Set(done + failures.map(\.node))
         let updated = status?.nodes.filter { named.contains($0.name) }.flatMap(\.updated)
         var members: JSONObject = [
-            "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
+            "nodes": .nodes(done), "failed": .array(failed),
             "updated": .strings(Set(updated ?? []).sorted()),
             "unapplied_configuration": .optional(status?.unappliedConfiguration, JSONValue.string),
         ]

@@ -4,6 +4,7 @@ import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 import WireCalls
 
 /// Runs a command with the network of a node that has a host of its own: `localhost` is that node, and the names of the
@@ -12,17 +13,17 @@ import WireCalls
 /// In the copy of `run`, the view translates ports as for the nodes. In a cluster with power cuts, it also passes on
 /// the command's syncs, and for a node with a signal guard its attempts to attach a debugger.
 struct NodeView {
-    private let node: Int
+    private let node: NodeName
     private let book: SocketBook
     private let observers: CommandCalls.Observers
 
     var hasOwnHost: Bool { !book.loopback.isPlain }
 
     /// Returns nil if none of the command's calls has to be intercepted.
-    init?(of name: String, in status: ClusterStatus, _ enclosure: Enclosure?, _ observers: CommandCalls.Observers) {
+    init?(of name: NodeName, in status: ClusterStatus, _ enclosure: Enclosure?, _ observers: CommandCalls.Observers) {
         guard let own = status.nodes.first(where: { $0.name == name }) else { return nil }
         let copy = enclosure.flatMap { Loopback.Copy(in: $0, directory: status.directory) }
-        node = own.number
+        node = own.name
         self.observers = observers
         let aliases = RecordedAliases(of: Layout(directory: status.directory))
         guard let host = SocketAddress(literal: own.host, port: 0), !host.isLocalhost, case .ipv4(let address, _) = host
@@ -35,14 +36,14 @@ struct NodeView {
         book = SocketBook(Loopback(hosts: HostBlock(base: address)), aliases: aliases)
         book.visitedSeal = enclosure?.seal
         for node in status.nodes {
-            book.apply(.added(node: node.number, ports: [node.port] + node.ports.values))
-            for binding in (node.listens ?? []).compactMap({ Self.binding($0, of: node.number) }) {
+            book.apply(.added(node: node.name, ports: [node.port] + node.ports.values))
+            for binding in (node.listens ?? []).compactMap({ Self.binding($0, of: node.name) }) {
                 book.apply(.bound(binding))
             }
         }
     }
 
-    private static func binding(_ socket: ListeningSocket, of node: Int) -> Binding? {
+    private static func binding(_ socket: ListeningSocket, of node: NodeName) -> Binding? {
         guard let transport = IPProtocol(rawValue: socket.transport),
             let published = SocketAddress(literal: socket.host, port: UInt16(clamping: socket.port))
         else { return nil }

@@ -24,7 +24,7 @@ enum Restore {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let layout = try invocation.announcedLayout()
         let pools = SavedPools(layout)
-        let names = try reporting(pools.nodes()).sorted(by: NodePair.isBefore)
+        let names = try reporting(pools.nodes()).sorted()
         guard !names.isEmpty else {
             throw Failure(
                 .failed,

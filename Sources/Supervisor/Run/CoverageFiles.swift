@@ -68,13 +68,13 @@ struct CoverageFiles {
     /// The beginnings of the paths in the copy, each with its replacement. Python and Node name sources by their paths.
     private var renamings: [(old: String, new: String)] {
         // Without a list of the nodes, their sources keep the name of a node's folder.
-        let nodes = (try? FailedRun.nodes(of: mesh.layout)) ?? []
+        let nodes = (try? mesh.layout.nodesWithFolders()) ?? []
         return nodes.flatMap(renamings) + [(mesh.enclosure.mirror, "")]
     }
 
-    private func renamings(inNode name: String) -> [(old: String, new: String)] {
+    private func renamings(inNode name: NodeName) -> [(old: String, new: String)] {
         let folder = mesh.layout.nodePath(name)
-        let template = plan.node(NodeName.number(ofName: name) ?? 1).template
+        let template = plan.node(name).template
         if let source = template.folder { return [(folder + "/", original.path(of: source) + "/")] }
         // If the list can no longer be read, the sources keep the name of the node's folder.
         let parts = (try? TemplateListing(template.entries, in: original))?.parts ?? []

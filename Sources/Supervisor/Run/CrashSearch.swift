@@ -14,7 +14,7 @@ final class CrashSearch {
         /// How many different crashes of a node are quoted.
         private static let maxQuoted = 3
 
-        let node: String
+        let node: NodeName
         let reason: String
         let isReport: Bool
         var blame = ExitBlame.bug
@@ -47,7 +47,7 @@ final class CrashSearch {
     private var lastCursor = 0
     /// The lines of the crashes so far. A shortened file of events repeats the newest ones.
     private var known: Set<[UInt8]> = []
-    private var logs: [String: LogFile] = [:]
+    private var logs: [NodeName: LogFile] = [:]
     private var doubts: [Doubt] = []
 
     /// - Parameter readsLogs: false if no node can have a sanitizer.
@@ -72,7 +72,7 @@ final class CrashSearch {
         guard readsLogs else { return crashes }
         let excused = Set(crashes.filter { $0.blame == .nothing }.map(\.node))
         // ``FailedRun`` reports a folder that cannot be listed.
-        for node in (try? FailedRun.nodes(of: layout)) ?? [] {
+        for node in (try? layout.nodesWithFolders()) ?? [] {
             for report in reports(of: node) where !report.isDeath || !excused.contains(node) {
                 crashes.append(Crash(node: node, reason: quote(report.summary), isReport: true))
             }
@@ -121,7 +121,7 @@ final class CrashSearch {
         }
     }
 
-    private func reports(of node: String) -> [BugReport] {
+    private func reports(of node: NodeName) -> [BugReport] {
         let log = logs[node] ?? LogFile(of: node, at: layout.logPath(of: node))
         if logs.updateValue(log, forKey: node) == nil {
             log.beginSearch { [unowned self] in

@@ -31,15 +31,10 @@ struct FailedRun {
         if parent.isEmpty { throw .usage("--output takes the path of a directory, not \"\"", of: invocation.verb) }
     }
 
-    /// Returns the nodes that have a folder; the command may have added and removed some.
-    static func nodes(of layout: Layout) throws(SystemCallError) -> [String] {
-        try Directory.list(layout.directory).compactMap { NodeName.number(ofName: $0) }.sorted().map(NodeName.name)
-    }
-
     /// Returns the end of each node's log.
     func lastLines(of mesh: TemporaryMesh, _ labels: NodeLabels) -> [String] {
         // `keep` reports a folder that cannot be listed.
-        ((try? Self.nodes(of: mesh.layout)) ?? []).map { name in
+        ((try? mesh.layout.nodesWithFolders()) ?? []).map { name in
             let lines = LogFile(of: name, at: mesh.layout.logPath(of: name)).tail(lines: Self.shownLines)
             let end = lines.isEmpty ? "is empty" : "ends with:" + lines.map { "\n    \($0.text)" }.joined()
             return "the log of \(labels.label(of: name)) \(end)"
@@ -64,9 +59,9 @@ struct FailedRun {
     func keep(_ mesh: TemporaryMesh, _ page: Result<[UInt8], Failure>, named test: String?, _ notes: inout [String])
         -> String
     {
-        let names: [String]
+        let names: [NodeName]
         do {
-            names = try Self.nodes(of: mesh.layout)
+            names = try mesh.layout.nodesWithFolders()
         } catch {
             return "No logs were kept: \(error)"
         }

@@ -253,7 +253,7 @@ struct Run {
         for name in Set(mesh.plan.allRoles.flatMap(\.worker.ports)) {
             variables["\(Self.nodesVariable)_\(name.uppercased())"] = addresses { $0.ports[name] }
         }
-        let members = status.nodes.filter { $0.canBeDialled && mesh.plan.node($0.number).isBuiltIn }
+        let members = status.nodes.filter { $0.canBeDialled && mesh.plan.node($0.name).isBuiltIn }
         guard let first = members.first else { return variables }
         let tokenPath = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout)).surroundings(
             of: first.name

@@ -109,7 +109,7 @@ final class RunReview {
         let client = try ControlClient(mesh.layout, DaemonWaiter(mesh.layout, invocation.console, until: nil))
         // The daemon refuses only to stop a node that has been removed, and has left its folder.
         _ = try NodeAction.stop.begin(
-            on: try reporting(FailedRun.nodes(of: mesh.layout)),
+            on: try reporting(mesh.layout.nodesWithFolders()),
             in: try client.status(),
             client,
             until: .distantFuture

@@ -63,7 +63,7 @@ final class TestNetwork {
                 of: invocation.verb
             )
         }
-        if plan.roleNames.contains(NodeName.client) {
+        if plan.roleNames.contains(NodeName.client.text) {
             throw Failure(.configuration, "--client-faults needs the name `client`; rename that role in cluster.yaml")
         }
         guard plan.carrier.hasConnections else {
@@ -102,7 +102,7 @@ final class TestNetwork {
     }
 
     private var movedPorts: [Int: Int] {
-        let pairs = (1...mesh.plan.nodes).flatMap {
+        let pairs = mesh.plan.nodeNames.flatMap {
             zip(resizedPlan.node($0).listeningPorts, mesh.node($0).listeningPorts)
         }
         // The free ports may overlap with the usual ones, and then mean what the copy's nodes say.
@@ -212,7 +212,7 @@ final class TestNetwork {
     }
 
     private var ports: Set<Int> {
-        Set((1...plan.nodes).map(plan.node).flatMap { $0.listeningPorts + $0.published.keys })
+        Set(plan.nodeNames.map(plan.node).flatMap { $0.listeningPorts + $0.published.keys })
     }
 
     /// Nodes outlive a daemon that was killed.

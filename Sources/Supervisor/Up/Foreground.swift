@@ -20,7 +20,7 @@ struct Foreground {
     /// error would appear dozens of times.
     private var held: (lines: [LogLine], until: Instant)?
     /// The nodes whose error was shown, and whose output only repeats it.
-    private var muted: Set<String> = []
+    private var muted: Set<NodeName> = []
     /// What was last said about nodes that cannot start.
     private var blocked: [Sentence] = []
     private var hasNotedOpenPorts = false
@@ -125,7 +125,7 @@ struct Foreground {
     private var endOfHold: Instant { held?.until ?? .distantFuture }
 
     /// Hides the output of nodes that crash, and of others in their roles that have not got ready either.
-    private mutating func mute(like crashing: [String]) throws(Failure) {
+    private mutating func mute(like crashing: [NodeName]) throws(Failure) {
         let nodes = try client.status().nodes
         let roles = Set(nodes.filter { crashing.contains($0.name) }.map(\.role))
         muted = Set(crashing + nodes.filter { roles.contains($0.role) && $0.state != .ready }.map(\.name))

@@ -51,7 +51,7 @@ struct RepeatedUp {
         guard nodes.count > count else { return }
         let extra = Array(nodes.dropFirst(count))
         let handsOver = all.allSatisfy {
-            $0.role == nil && $0.state == .ready && plan?.node($0.number).isBuiltIn == true
+            $0.role == nil && $0.state == .ready && plan?.node($0.name).isBuiltIn == true
         }
         let removal = handsOver ? Advice.removeAfterHandover(extra) : Advice.remove(extra)
         throw Failure(

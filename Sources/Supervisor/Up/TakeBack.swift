@@ -48,10 +48,10 @@ struct TakeBack {
         let earlier = try converting(StateFile.load(layout, ignoringDamage: true))
         if earlier?.hasIncompatibleNodes(in: layout) == true { throw .incompatibleCluster }
         var record = earlier ?? ClusterRecord(directory: layout.directory, bootID: bootID, name: plan.name, nodes: [])
-        let numbers = try reporting(Directory.list(layout.directory)).compactMap(NodeName.number(ofName:)).sorted()
+        let names = try reporting(layout.nodesWithFolders())
         var found: [(node: NodeRecord, twin: NodeRecord?)] = []
-        for number in numbers where !record.nodes.contains(where: { $0.number == number }) {
-            guard let node = try node(number) else { continue }
+        for name in names where !record.nodes.contains(where: { $0.name == name }) {
+            guard let node = try node(name) else { continue }
             if let twin = record.nodes.first(where: { $0.folder == node.folder && node.folder != .original }) {
                 found.append((node, twin))
                 continue
@@ -61,7 +61,7 @@ struct TakeBack {
             record.isSetUp = true
             if node.folder != .original { found.append((node, nil)) }
         }
-        record.nodes = record.nodes.sorted(on: \.number)
+        record.nodes = record.nodes.sorted(on: \.name)
         try reporting(StateFile.save(record, layout))
         if found.isEmpty { console.note("there were no node folders to recover") }
         // The labels come from the state file, so they are known only now.
@@ -79,15 +79,14 @@ struct TakeBack {
     }
 
     /// Returns the record of a stopped node; nil if its folder is not one that a lost state file may have named.
-    private func node(_ number: Int) throws(Failure) -> NodeRecord? {
-        let path = layout.nodePath(NodeName.name(of: number))
+    private func node(_ name: NodeName) throws(Failure) -> NodeRecord? {
+        let path = layout.nodePath(name)
         let id = FolderOrigin(of: path) == .unrecorded ? try reporting(FolderIdentity.read(in: path)) : nil
-        guard let folder = number == plan.original ? .original : id else { return nil }
-        let made = InstalledFiles(in: path).roster?.nodes(in: plan).first { $0.number == number }
-        let role = FolderIdentity.role(in: path) ?? made?.role ?? plan.role(of: number)
-        let settings = plan.node(number, as: role, isPrivate: made?.isPrivateByRequest == true)
+        guard let folder = name == plan.original ? .original : id else { return nil }
+        let made = InstalledFiles(in: path).roster?.nodes(in: plan).first { $0.name == name }
+        let role = FolderIdentity.role(in: path) ?? made?.role ?? plan.role(of: name)
+        let settings = plan.node(name, as: role, isPrivate: made?.isPrivateByRequest == true)
         var node = NodeRecord(
-            number: number,
             name: settings.name,
             port: settings.port,
             isPrivateByRequest: settings.isPrivateByRequest,
@@ -102,6 +101,6 @@ struct TakeBack {
 
     private func note(on node: NodeRecord) -> String {
         let taken = "recovered \(node.name)\(node.role.map { " (role \($0.name))" } ?? "")"
-        return plan.node(node.number, as: node.role).isJob ? taken : "\(taken) with its data"
+        return plan.node(node.name, as: node.role).isJob ? taken : "\(taken) with its data"
     }
 }

@@ -86,7 +86,7 @@ struct Up {
     /// The nodes that the daemon has begun to start.
     struct StartingNodes {
         let amount: AddNodes.Amount
-        let answer: NodeNames
+        let answer: AffectedNodes
         /// Follows the daemon's events since before the request, so that it misses none.
         let formation: Formation
     }

@@ -21,7 +21,7 @@ extension UpChangeReport {
     /// - Parameters:
     ///   - answer: the nodes that the daemon is starting.
     ///   - after: how the cluster differs from its files now that the daemon has answered.
-    init(of answer: NodeNames, _ after: Comparison, _ up: Up, _ daemon: Up.Daemon) throws(Failure) {
+    init(of answer: AffectedNodes, _ after: Comparison, _ up: Up, _ daemon: Up.Daemon) throws(Failure) {
         let layout = daemon.client.layout
         let isUpdate = up.mode == .update
         let changes = ChangeNotes(after, up.console)

@@ -33,7 +33,7 @@ struct MeshCheck {
         let together = rules.filter { $0.setup == .mesh }
         if together.contains(where: { $0.obstacle(verdicts) == nil }) {
             // Remove the first node, because the earlier rules have changed its folder and the mesh needs a fresh one.
-            try client.remove(mesh.node(1).name, keepsFolder: false, isForced: false)
+            try client.remove(mesh.node(.first).name, keepsFolder: false, isForced: false)
             try startNodes(TemporaryMesh.nodeCount)
         }
         try examine(TemporaryMesh.nodeCount, together, &verdicts)
@@ -59,7 +59,7 @@ struct MeshCheck {
 
     private func examine(_ count: Int, _ rules: [Rule], _ verdicts: inout [RuleVerdict]) throws(Failure) {
         guard !rules.isEmpty else { return }
-        let names = (1...count).map { mesh.node($0).name }
+        let names = NodeName.upTo(count)
         let logs = names.map { LogFile(of: $0, at: mesh.layout.logPath(of: $0)) }
         var control = NodeControl(
             original: mesh.original,
@@ -90,7 +90,7 @@ struct MeshCheck {
             let crashing = nodes.first { $0.restarts >= NodeCheck.maxCrashes && $0.lastExit?.explanation != nil }
             guard let crashing, let summary = crashing.lastExit?.explanation?.summary.plain else { return nil }
             return
-                "\(crashing.name) keeps exiting: \(summary.replacing(mesh.workingPath(of: mesh.node(crashing.number)), with: "."))"
+                "\(crashing.name) keeps exiting: \(summary.replacing(mesh.workingPath(of: mesh.node(crashing.name)), with: "."))"
         }
         let credentials = try client.credentials(of: names[0])
         do {
@@ -108,13 +108,13 @@ struct MeshCheck {
     }
 
     private func nodes(_ count: Int) throws(CheckError) -> [CheckedNode] {
-        try (1...count).map { number throws(CheckError) in
-            let node = mesh.node(number)
+        try NodeName.upTo(count).map { name throws(CheckError) in
+            let node = mesh.node(name)
             do {
                 let address = try WebSocketURL(node.address)
                 let (folder, loopback) = (mesh.layout.nodePath(node.name), mesh.loopback)
-                let actual = loopback.isPlain ? nil : loopback.actualAddresses(of: number, port: address.port)
-                var checked = CheckedNode(name: node.name, address: address, folder: folder, actualAddresses: actual)
+                let actual = loopback.isPlain ? nil : loopback.actualAddresses(of: name, port: address.port)
+                var checked = CheckedNode(name: name.text, address: address, folder: folder, actualAddresses: actual)
                 if case let directory = mesh.workingPath(of: node), directory != folder {
                     checked.directory = directory
                 }
@@ -134,7 +134,7 @@ struct MeshCheck {
                 lines = (lines + log.readNew()).suffix(CrashDiagnosis.searchedLineCount)
             }
             // Remove the temporary folder from paths, because it is gone by the time that the user reads them.
-            let folder = mesh.workingPath(of: mesh.node(number))
+            let folder = mesh.workingPath(of: mesh.node(NodeName(number)))
             crash = crash ?? CrashReason(log: lines.map { $0.text.replacing(folder, with: ".") })
             return CrashDiagnosis.relevantLines(lines).suffix(Self.logLineCount).map { line in
                 (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: Self.maxLogLineLength)

@@ -1,6 +1,7 @@
 import ClusterConfig
 import CommandKit
 import Posix
+import Supervision
 import WireCalls
 
 /// Ports for a temporary mesh, which no other such mesh takes while this object lives.
@@ -12,9 +13,9 @@ package final class PortClaim {
     ///
     /// - Parameter spare: for how many further nodes there have to be ports.
     package convenience init(for plan: ClusterPlan, spare: Int = 0) throws(Failure) {
-        let ports = (1...plan.nodes + spare).flatMap { number in
+        let ports = NodeName.upTo(plan.nodes + spare).flatMap { name in
             // An added node may have any role.
-            plan.allRoles.map { plan.node(number, as: $0.name.map { NodeRole($0, index: 1) }) }
+            plan.allRoles.map { plan.node(name, as: $0.name.map { NodeRole($0, index: 1) }) }
                 .flatMap { [$0.port] + $0.namedPorts.map(\.port) }
         }
         try self.init(offsets: [0] + ports.map { $0 - plan.basePort })

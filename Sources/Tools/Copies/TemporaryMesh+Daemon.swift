@@ -39,7 +39,7 @@ extension TemporaryMesh {
     }
 }
 
-extension NodeNames {
+extension AffectedNodes {
     /// Says which jobs do not run in a temporary cluster. The other notes of the response are meant for `up`.
     package func noteSkippedJobs(on console: Console) {
         if skippedJobs.isEmpty { return }

@@ -60,7 +60,7 @@ extension TemporaryMesh {
 
     /// A warning for each `directory` that is neither copied nor private, such as /tmp under Landlock.
     private var warningsOfDirectories: [String] {
-        let paths = (1...plan.nodes).map { workingPath(of: node($0)) }
+        let paths = plan.nodeNames.map { workingPath(of: node($0)) }
         return Set(paths).filter { enclosure.seal?.isUnguarded($0) == true }.sorted().map {
             "the `directory` \($0) is not copied, so the program works in the original folder. "
                 + "Choose a folder inside your project, or add: --copy \(ReadableText.forShell($0))"
@@ -104,15 +104,15 @@ extension TemporaryMesh {
     }
 
     private func refusedWrite(in seal: Seal, besidesLogs said: String) -> RefusedWrite? {
-        let ofNodes = (1...plan.nodes).map { node($0) }.compactMap { node in
+        let ofNodes = plan.nodeNames.map { node($0) }.compactMap { node in
             let name = node.name
             let log = LogFile(of: name, at: layout.logPath(of: name), timeout: .zero)
             let lines = log.lines(from: 0, atMostBytes: Self.searchedLogBytes).map(\.text)
-            return RefusedWrite(in: lines, of: name, workingIn: workingPath(of: node), behind: seal)
+            return RefusedWrite(in: lines, of: name.text, workingIn: workingPath(of: node), behind: seal)
         }
         // Hooks run in a node's working directory, and the commands of hunt.yaml in the cluster's.
         let lines = said.split(separator: "\n").map(String.init)
-        let ofCommands = [workingPath(of: node(1)), layout.directory].compactMap {
+        let ofCommands = [workingPath(of: node(.first)), layout.directory].compactMap {
             RefusedWrite(in: lines, of: "a command", workingIn: $0, behind: seal)
         }
         let all = ofNodes + ofCommands

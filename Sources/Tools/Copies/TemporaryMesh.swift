@@ -80,8 +80,8 @@ package struct TemporaryMesh {
         own.lists = plan.lists
         own.hooks = plan.hooks
         own.hooks.commands = plan.hooks.commands.filter { $0.key == .initialise || $0.key == .setup }
-        for (number, override) in plan.overrides where override.port != nil && override.command == nil {
-            own.overrides[number, default: NodeOverride()].port = override.port
+        for (name, override) in plan.overrides where override.port != nil && override.command == nil {
+            own.overrides[name, default: NodeOverride()].port = override.port
         }
         own.lifecycle.stop = plan.lifecycle.stop
         own.allowedOutside = plan.allowedOutside
@@ -159,7 +159,7 @@ package struct TemporaryMesh {
         (purpose, obstacle, loopback, ports) = (.maelstrom, nil, Loopback(), try PortClaim(for: plan))
         var own = plan
         (own.basePort, own.pagePort, own.template) = (ports.basePort, nil, .empty)
-        (self.plan, original) = (own, Original(port: own.node(1).port, knownPeers: nil))
+        (self.plan, original) = (own, Original(port: own.node(.first).port, knownPeers: nil))
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
         self.root = root
         contents = CopyContents(nothingOf: Layout(directory: root.path))
@@ -250,10 +250,10 @@ package struct TemporaryMesh {
             copy: Loopback.Copy(in: enclosure, directory: self.layout.directory),
             seal: enclosure.seal
         )
-        original = Original(port: plan.node(1).port, knownPeers: nil)
+        original = Original(port: plan.node(.first).port, knownPeers: nil)
         do throws(Failure) {
             try requireSeal(beside: layout)
-            let listening = (1...own.nodes + spare).flatMap { own.node($0).listeningPorts }
+            let listening = NodeName.upTo(own.nodes + spare).flatMap { own.node($0).listeningPorts }
             try reporting(moves ? loopback.keep(Set(listening)) : loopback.reserve(listening))
             try copyFiles(of: layout, like: snapshot)
             try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8), mode: 0o600))
@@ -312,7 +312,7 @@ package struct TemporaryMesh {
         }
     }
 
-    package func node(_ number: Int) -> NodeSettings { plan.node(number) }
+    package func node(_ name: NodeName) -> NodeSettings { plan.node(name) }
 
     // MARK: The plan
 
@@ -322,7 +322,7 @@ package struct TemporaryMesh {
         let words = plan.lists.values.flatMap { $0.each.split { !$0.isLetter } }
         let numbers = Set(plan.yaml.split { !$0.isNumber }.compactMap { Int($0) })
         return (!plan.runsOwnPrograms || words.contains("port") || words.contains("address"))
-            && numbers.isDisjoint(with: (1...plan.nodes).flatMap { plan.node($0).listeningPorts })
+            && numbers.isDisjoint(with: plan.nodeNames.flatMap { plan.node($0).listeningPorts })
     }
 
     /// Returns the template of a copy. A list stays as it is, because its paths lead to the copy of the user's files.
@@ -420,7 +420,7 @@ package struct TemporaryMesh {
 
     /// The known peers as the template's `{{known_peers}}` gives them to a whole mesh.
     private var ownKnownPeers: [UInt8] {
-        let addresses = plan.knownPeers(of: 1, existing: 1...plan.nodes)
+        let addresses = plan.knownPeers(of: .first, existing: plan.nodeNames)
         return JSONValue.array(addresses.map(JSONValue.string)).bytes()
     }
 
@@ -434,10 +434,10 @@ package struct TemporaryMesh {
         var namesNode = false
         let moved = addresses.compactMap(\.self).map { address -> String in
             let start = address.lastIndex { !$0.isNumber }.map(address.index(after:)) ?? address.startIndex
-            let number = Int(address[start...]).map { user.number(withOwnPort: $0) ?? $0 - user.basePort }
+            let number = Int(address[start...]).map { user.name(withOwnPort: $0)?.number ?? $0 - user.basePort }
             guard let number, plan.nodeNumbers.contains(number) else { return address }
             namesNode = true
-            return "\(address[..<start])\(node(number).port)"
+            return "\(address[..<start])\(node(NodeName(number)).port)"
         }
         // Addresses of another range of ports would lead out of this mesh.
         return namesNode ? JSONValue.array(moved.map(JSONValue.string)).bytes() : ownKnownPeers

@@ -17,13 +17,13 @@ struct Deployment {
         var exporter = NodeExporter(plan, files, place)
         var nodes: [ExportedNode] = []
         do throws(TemplateError) {
-            for number in 1...plan.nodes { nodes.append(try exporter.node(number)) }
+            for name in plan.nodeNames { nodes.append(try exporter.node(name)) }
             nodes = Self.addingDialledNames(to: nodes, in: plan, files)
             notes = try exporter.notes.distinct + exporter.omissions(of: nodes)
         } catch {
             throw Failure(
                 .configuration,
-                Sentence(plan.node(min(nodes.count + 1, plan.nodes)).template.describe(error))
+                Sentence(plan.node(NodeName(min(nodes.count + 1, plan.nodes))).template.describe(error))
             )
         }
         self.plan = plan
@@ -37,7 +37,7 @@ struct Deployment {
     {
         guard plan.hosts == .separate, nodes.contains(where: { $0.hostName != nil }) else { return nodes }
         let aliases = Dictionary(
-            uniqueKeysWithValues: nodes.map { ($0.number, NodeAliases(role: $0.role, hostName: $0.hostName)) }
+            uniqueKeysWithValues: nodes.map { ($0.settings.name, NodeAliases(role: $0.role, hostName: $0.hostName)) }
         )
         let values = files.deferred.all.flatMap { [files.shell[$0.name], $0.fallback] }.compactMap(\.self)
         let texts = Set(nodes.flatMap { $0.texts + $0.variableFiles.flatMap(\.values.values) } + values)
@@ -46,9 +46,9 @@ struct Deployment {
         for name in Set(words.filter { $0.last?.isNumber == true && $0.first?.isLetter == true }).sorted().map(
             String.init
         ) {
-            let numbers = aliases.nodes(named: name)
-            guard NodeName.number(ofName: name) == nil, numbers.count == 1 else { continue }
-            result[numbers[0] - 1].dialledNames.append(name)
+            let named = aliases.nodes(named: name)
+            guard NodeName(text: name) == nil, named.count == 1 else { continue }
+            result[named[0].number - 1].dialledNames.append(name)
         }
         return result
     }
@@ -106,7 +106,8 @@ struct ExportedNode: Equatable, Sendable {
     /// The names of the files in ``Place/secrets`` that the node reads.
     var secrets: [String] = []
 
-    var number: Int { settings.number }
+    /// The node's index in a list of all nodes.
+    var place: Int { settings.name.number - 1 }
     var role: NodeRole? { settings.role }
     var isBuiltIn: Bool { settings.isBuiltIn }
     /// Whether the node needs the user's image: for its program, or for its validator.
@@ -116,7 +117,7 @@ struct ExportedNode: Equatable, Sendable {
     var lifecycle: LifecyclePolicy { settings.lifecycle }
 
     /// The number at the end of its name.
-    var ordinal: Int { role?.index ?? number }
+    var ordinal: Int { role?.index ?? settings.name.number }
 
     /// The variables, sorted by name.
     var sortedVariables: [(name: String, value: String)] {
@@ -128,7 +129,7 @@ struct ExportedNode: Equatable, Sendable {
     /// The value of `hostname`, in which `{{name}}` is the node's name in the export.
     var hostName: String? {
         var renamed = settings
-        renamed.name = name
+        renamed.exportedName = name
         return renamed.configuredHostName
     }
 
@@ -204,7 +205,7 @@ struct Place: Sendable {
     /// Returns the folder that keeps the data of the node with a name.
     var folder: @Sendable (String) -> String = { _ in "/data" }
     /// Returns the host name of the node with a number; nil if all nodes are on one machine and use only its loopback.
-    var host: (@Sendable (Int) -> String)?
+    var host: (@Sendable (NodeName) -> String)?
     /// What stands for a node's own name, host name and `{{index}}` in its texts, if nodes share these texts.
     var shared: (name: String, host: String, index: String)?
     /// Whether a node may get another IP address when it is started again.
@@ -219,26 +220,26 @@ struct Place: Sendable {
     /// Returns the port of a node.
     ///
     /// - Parameter index: 0 for the port of the mesh, 1 for the first name in `worker.ports`.
-    func port(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
-        let worker = plan.worker(of: number)
-        let written = index == 0 ? plan.ownPort(of: number) : worker.portNumbers[worker.ports[index - 1]]
-        return written ?? derivedPort(index, of: number, plan)
+    func port(_ index: Int, of node: NodeName, _ plan: ClusterPlan) -> Int {
+        let worker = plan.worker(of: node)
+        let written = index == 0 ? plan.ownPort(of: node) : worker.portNumbers[worker.ports[index - 1]]
+        return written ?? derivedPort(index, of: node, plan)
     }
 
     /// Returns a port that follows from `worker.port` or from `base_port`. Nodes that share their texts also have the
     /// same ports, those of an imaginary node 0.
-    func derivedPort(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
-        (plan.worker(of: number).port ?? plan.basePort + (shared == nil ? number : 0)) + index * NamedPort.distance
+    func derivedPort(_ index: Int, of node: NodeName, _ plan: ClusterPlan) -> Int {
+        (plan.worker(of: node).port ?? plan.basePort + (shared == nil ? node.number : 0)) + index * NamedPort.distance
     }
 }
 
 extension ClusterPlan {
-    func worker(of number: Int) -> WorkerPlan { role(named: role(of: number)?.name)?.worker ?? worker }
+    func worker(of node: NodeName) -> WorkerPlan { role(named: role(of: node)?.name)?.worker ?? worker }
 
     /// Returns a node's name in an export: `node-4`, or `peer-3` with roles. The name counts within the role. Node
     /// numbers shift when an earlier role grows, and a node with a new name would lose its volume.
-    func exportedName(of number: Int) -> String {
-        role(of: number).map { "\($0.name.asHostName)-\($0.index)" } ?? NodeName.name(of: number)
+    func exportedName(of node: NodeName) -> String {
+        role(of: node).map { "\($0.name.asHostName)-\($0.index)" } ?? node.text
     }
 }
 

@@ -159,7 +159,7 @@ enum Export {
         guard let root = try? YAMLNode.parse(bytes.span) else { return [] }
         let names = plan.allRoles.flatMap { role in
             let overrides = root["overrides"]?.entries?.filter {
-                NodeName.number(in: $0.key).flatMap(plan.role(of:))?.name == role.name
+                NodeName(typed: $0.key).flatMap(plan.role(of:))?.name == role.name
             }
             let sections = [root["worker"], root["roles"]?[role.name ?? ""]] + (overrides ?? []).map(\.value)
             let ownFiles = role.worker.environmentFiles.compactMap { files.variableFiles[$0] }
@@ -194,7 +194,7 @@ enum Export {
     }
 
     private static func requireHostNames(ofRolesIn plan: ClusterPlan) throws(Failure) {
-        var taken = Set([plan.name] + (1...plan.nodes).map(plan.exportedName))
+        var taken = Set([plan.name] + plan.nodeNames.map(plan.exportedName))
         for role in plan.roleNames where !isHostName(role.asHostName) || !taken.insert(role.asHostName).inserted {
             throw Failure(
                 .configuration,
@@ -214,12 +214,12 @@ enum Export {
         return name
     }
 
-    private static func main(_ invocation: Invocation) throws(Failure) -> Int? {
+    private static func main(_ invocation: Invocation) throws(Failure) -> NodeName? {
         guard let name = invocation.arguments[main] else { return nil }
-        guard let number = NodeName.number(in: name) else {
+        guard let node = NodeName(typed: name) else {
             throw .usage("--main takes a node such as node-3, not \"\(name)\"", of: invocation.verb)
         }
-        return number
+        return node
     }
 
     /// Returns the host of each node; nil without `--hosts`.
@@ -297,7 +297,7 @@ struct NodeImages: Sendable {
             throw .usage("--image takes a name such as registry.example/node:1, not \"\(named)\"", of: invocation.verb)
         }
         let validator = plan.mesh.validator.map { NodeProgram(command: $0, key: MeshPolicy.validatorKey) }
-        let own = (1...plan.nodes).map { plan.node($0).program }.first { !$0.isBuiltIn } ?? validator
+        let own = plan.nodeNames.map { plan.node($0).program }.first { !$0.isBuiltIn } ?? validator
         guard named == nil, let own else { return }
         let command = deferred.written(own.command.joined(separator: " "))
         throw Failure(

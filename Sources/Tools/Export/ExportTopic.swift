@@ -129,7 +129,7 @@ enum ExportTopic: String, CaseIterable {
 
     /// Throws if a node has a setting without which it cannot run.
     static func requireExportable(_ plan: ClusterPlan, to engine: Engine) throws(Failure) {
-        for node in (1...plan.nodes).map(plan.node) {
+        for node in plan.nodeNames.map(plan.node) {
             let fates = allCases.map { $0.fate(of: node, hasShell: false, on: engine) }
             for case .refused(let reason, let advice) in fates { throw Failure(.configuration, reason, advice: advice) }
         }
@@ -217,7 +217,8 @@ extension NodeSettings {
 
     /// Whether the working directory is the node's own folder, or lies in it.
     var runsInOwnFolder: Bool {
-        !workingDirectory.hasPrefix("/") && workingDirectory.split(separator: "/").first { $0 != "." } == name[...]
+        !workingDirectory.hasPrefix("/")
+            && workingDirectory.split(separator: "/").first { $0 != "." } == folderName[...]
             && !workingDirectory.contains("..")
     }
 

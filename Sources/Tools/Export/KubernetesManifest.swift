@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import CommandKit
 import Hashing
+import Supervision
 
 /// The objects that run a cluster on Kubernetes 1.28 or later.
 struct KubernetesManifest {
@@ -24,7 +25,7 @@ struct KubernetesManifest {
         _ files: ProgramFiles,
         _ images: NodeImages,
         namespace: String?,
-        main: Int?
+        main: NodeName?
     ) throws(Failure) {
         guard plan.name.first?.isLetter == true, plan.name.count <= 50 else {
             throw Failure(
@@ -36,7 +37,7 @@ struct KubernetesManifest {
         var place = Self.place(of: plan)
         let pods = try PodNames(filled ?? plan, files, at: place, main: main)
         if plan.hosts == .shared {
-            place.host = { [names = pods.all, service = plan.name] in "\(names[$0 - 1]).\(service)" }
+            place.host = { [names = pods.all, service = plan.name] in "\(names[$0.number - 1]).\(service)" }
         }
         var exported = plan
         exported.mesh.knownPeers = pods.plan.mesh.knownPeers
@@ -44,7 +45,7 @@ struct KubernetesManifest {
         self.deployment = deployment
         let filledNodes = filled == nil ? deployment.nodes : try Deployment(pods.plan, files, at: place).nodes
         let sets = NodeSet.all(of: filledNodes, main: pods.main).map { set in
-            NodeSet(name: set.name, nodes: set.nodes.map { deployment.nodes[$0.number - 1] })
+            NodeSet(name: set.name, nodes: set.nodes.map { deployment.nodes[$0.place] })
         }
         self.sets = sets
         let supplied = PodSecrets(deployment)

@@ -1,4 +1,5 @@
 import ClusterConfig
+import Supervision
 
 /// A port number in a text, and the node that it belongs to.
 ///
@@ -25,7 +26,7 @@ struct PortMention {
     /// Returns nil for a number that is not the port of a node.
     init?(_ digits: Substring, _ plan: ClusterPlan, followsLoopback: Bool) {
         guard let value = Int(digits) else { return nil }
-        if plan.hosts == .shared, let owner = plan.number(withOwnPort: value), owner <= plan.nodes {
+        if plan.hosts == .shared, let owner = plan.name(withOwnPort: value)?.number, owner <= plan.nodes {
             number = owner
             index = 0
             isOwn = false
@@ -38,7 +39,8 @@ struct PortMention {
         let distance = isMark ? value - Self.mark - (isOwn ? Self.ownMark : 0) : value - plan.basePort
         index = max(0, distance - 1) / NamedPort.distance
         number = distance - index * NamedPort.distance
-        guard isMark || (1...plan.nodes).contains(number) && index <= plan.worker(of: number).ports.count else {
+        let node = NodeName(number)
+        guard isMark || plan.nodeNames.contains(node) && index <= plan.worker(of: node).ports.count else {
             return nil
         }
     }
@@ -46,31 +48,31 @@ struct PortMention {
 
 /// The character that stands for `{{host}}` in a text. It is one of Unicode's last plane, which is for private use.
 struct HostMark {
-    static let own = HostMark(number: nil)
+    static let own = HostMark(node: nil)
     private static let first: UInt32 = 0x10_0000
 
     /// The number of the node; nil for the node whose text it is.
-    let number: Int?
+    let node: NodeName?
 
-    var text: String { Unicode.Scalar(Self.first + UInt32(number ?? 0)).map { String($0) } ?? "" }
+    var text: String { Unicode.Scalar(Self.first + UInt32(node?.number ?? 0)).map { String($0) } ?? "" }
 }
 
 extension HostMark {
     /// Returns nil for any other character.
     init?(_ scalar: Unicode.Scalar) {
         guard scalar.value >= Self.first else { return nil }
-        number = scalar.value == Self.first ? nil : Int(scalar.value - Self.first)
+        node = scalar.value == Self.first ? nil : NodeName(Int(scalar.value - Self.first))
     }
 }
 
 extension ClusterPlan {
     /// Returns a node's settings with marks in place of its host, and of the ports that follow from `base_port`.
-    func marked(_ number: Int, isOwn: Bool) -> NodeSettings {
-        var settings = node(number)
-        settings.host = HostMark(number: isOwn ? nil : number).text
-        settings.name = exportedName(of: number)
+    func marked(_ name: NodeName, isOwn: Bool) -> NodeSettings {
+        var settings = node(name)
+        settings.host = HostMark(node: isOwn ? nil : name).text
+        settings.exportedName = exportedName(of: name)
         if settings.worker.port == nil {
-            let mark = PortMention.marked(number, isOwn: isOwn)
+            let mark = PortMention.marked(name.number, isOwn: isOwn)
             if settings.usualPort == nil { settings.port = mark } else { settings.usualPort = mark }
         }
         let host = hosts == .separate ? settings.host : NodeSettings.sharedHost

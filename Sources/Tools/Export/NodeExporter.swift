@@ -33,14 +33,14 @@ struct NodeExporter {
         self.plan = plan
         self.files = files
         self.place = place
-        nodes = (1...plan.nodes).map { plan.marked($0, isOwn: false) }
-        namesOfHosts = Set((1...plan.nodes).compactMap { plan.node($0).configuredHostName })
+        nodes = plan.nodeNames.map { plan.marked($0, isOwn: false) }
+        namesOfHosts = Set(plan.nodeNames.compactMap { plan.node($0).configuredHostName })
         publishedPorts = Set(nodes.flatMap { $0.published.keys })
     }
 
-    mutating func node(_ number: Int) throws(TemplateError) -> ExportedNode {
-        let settings = plan.node(number)
-        let own = ownSettings(number)
+    mutating func node(_ member: NodeName) throws(TemplateError) -> ExportedNode {
+        let settings = plan.node(member)
+        let own = ownSettings(member)
         let filled = try own.filled(among: nodes)
         let command = placed(filled.program.command, of: settings)
         let rendered = try files.templates[own.template]?.render(own.values(among: nodes)) ?? []
@@ -65,8 +65,8 @@ struct NodeExporter {
         let withFiles = variableFiles.reduce(variables) { all, file in all.merging(file.values) { own, _ in own } }
         variables.merge(clientVariables(of: settings, command, withFiles)) { own, _ in own }
         var readiness = settings.program.isBuiltIn ? nil : settings.readiness
-        if let command = readiness { readiness = try self.command(command, of: number, isInside: true) }
-        let folder = place.folder(plan.exportedName(of: number))
+        if let command = readiness { readiness = try self.command(command, of: member, isInside: true) }
+        let folder = place.folder(plan.exportedName(of: member))
         let script =
             !settings.runsUsersCode
             ? nil
@@ -92,7 +92,7 @@ struct NodeExporter {
         }
         return ExportedNode(
             settings: settings,
-            name: plan.exportedName(of: number),
+            name: plan.exportedName(of: member),
             command: command,
             hasShell: FirstProcess.isShell(command, of: settings, in: files.directory),
             readiness: readiness,
@@ -124,12 +124,12 @@ struct NodeExporter {
     private func ports(of node: NodeSettings) -> [ExportedPort] {
         let names: [String?] = [nil] + node.namedPorts.map(\.name)
         return names.enumerated().dropFirst(node.isPublic ? 0 : 1).map { index, name in
-            let derived = plan.basePort + node.number + index * NamedPort.distance
+            let derived = plan.basePort + node.name.number + index * NamedPort.distance
             let local = index == 0 && plan.hosts == .shared ? node.port : derived
             let isFree = local <= UInt16.max && !publishedPorts.contains(local)
             return ExportedPort(
                 name: name,
-                number: place.port(index, of: node.number, plan),
+                number: place.port(index, of: node.name, plan),
                 local: isFree ? local : nil
             )
         }
@@ -139,44 +139,44 @@ struct NodeExporter {
     private func published(by node: NodeSettings) -> [Int: Int] {
         let own = [node.port] + node.namedPorts.map(\.port)
         return node.published.mapValues { inner in
-            own.firstIndex(of: inner).map { place.port($0, of: node.number, plan) } ?? inner
+            own.firstIndex(of: inner).map { place.port($0, of: node.name, plan) } ?? inner
         }
     }
 
     private func directory(of node: NodeSettings) -> String? {
         let path = node.workingDirectory
         guard node.runsInOwnFolder else { return path.hasPrefix("/") ? path : File.normalised("\(place.root)/\(path)") }
-        let inside = File.normalised(path).dropFirst(node.name.count + 1)
-        return inside.isEmpty ? nil : place.folder(plan.exportedName(of: node.number)) + inside
+        let inside = File.normalised(path).dropFirst(node.folderName.count + 1)
+        return inside.isEmpty ? nil : place.folder(plan.exportedName(of: node.name)) + inside
     }
 
     /// Returns a command of cluster.yaml as a node would run it.
     ///
     /// - Parameter isInside: whether the command runs beside the node, so that the node's own address stays as it is.
-    func command(_ command: [String], of number: Int, isInside: Bool) throws(TemplateError) -> [String] {
-        let filled = try ownSettings(number).values(among: nodes).fill(command)
-        let placed = filled.map { replacingPorts(in: $0, of: number, keepsOwnHost: isInside).text }
+    func command(_ command: [String], of member: NodeName, isInside: Bool) throws(TemplateError) -> [String] {
+        let filled = try ownSettings(member).values(among: nodes).fill(command)
+        let placed = filled.map { replacingPorts(in: $0, of: member, keepsOwnHost: isInside).text }
         guard !isInside, let shared = place.shared, let host = place.host else { return placed }
         return placed.map {
-            $0.replacing(shared.name, with: plan.exportedName(of: number)).replacing(shared.host, with: host(number))
-                .replacing(shared.index, with: String(plan.role(of: number)?.index ?? number))
+            $0.replacing(shared.name, with: plan.exportedName(of: member)).replacing(shared.host, with: host(member))
+                .replacing(shared.index, with: String(plan.role(of: member)?.index ?? member.number))
         }
     }
 
     /// Whether a command gives another node's port without its host. Such a command fails on separate hosts.
-    func lacksHosts(_ command: [String], of number: Int) throws(TemplateError) -> Bool {
-        let filled = try ownSettings(number).values(among: nodes).fill(command)
+    func lacksHosts(_ command: [String], of member: NodeName) throws(TemplateError) -> Bool {
+        let filled = try ownSettings(member).values(among: nodes).fill(command)
         return place.host != nil
-            && filled.contains { replacingPorts(in: $0, of: number, keepsOwnHost: false).lacksHost }
+            && filled.contains { replacingPorts(in: $0, of: member, keepsOwnHost: false).lacksHost }
     }
 
-    private func ownSettings(_ number: Int) -> NodeSettings {
-        var own = plan.marked(number, isOwn: true)
-        let node = plan.node(number)
+    private func ownSettings(_ member: NodeName) -> NodeSettings {
+        var own = plan.marked(member, isOwn: true)
+        let node = plan.node(member)
         own.worker.command = own.worker.command.map { withExportedFolder(in: $0, of: node) }
         own.worker.environment = own.environment.mapValues { withExportedFolder(in: $0, of: node) }
         guard let shared = place.shared else { return own }
-        own.name = shared.name
+        own.exportedName = shared.name
         guard own.role != nil else { return own }
         own.worker.command = own.worker.command.map { $0.replacing("{{index}}", with: shared.index) }
         own.worker.environment = own.environment.mapValues { $0.replacing("{{index}}", with: shared.index) }
@@ -199,7 +199,7 @@ struct NodeExporter {
             rest = rest[separators.endIndex...]
             // A bare `{{name}}` is the node's name, and not a path.
             if word != "{{name}}", let path = paths.first(where: word.isWithin) {
-                word = place.folder(plan.exportedName(of: node.number)) + word.dropFirst(path.count)
+                word = place.folder(plan.exportedName(of: node.name)) + word.dropFirst(path.count)
             }
             result += word + separators
         }
@@ -218,19 +218,19 @@ struct NodeExporter {
 
     /// Returns the variables that tell a node where it is, and where the others are.
     private func addresses(_ node: NodeSettings) -> [String: String] {
-        let known = plan.knownNumbers(of: node.number, existing: 1...plan.nodes)
+        let known = plan.knownNodes(of: node.name, existing: plan.nodeNames)
         var variables = [
             "KNOWN_PEERS": known.map { address(of: plan.node($0), place.host?($0)) }.joined(separator: ",")
         ]
         if node.isBesideMesh { variables.merge(variablesOfClients) { _, new in new } }
         guard place.host != nil else { return variables }
-        if plan.hosts == .separate { variables["HOST"] = ownHost(node.number) }
-        if node.isPublic, !node.isJob { variables["ADVERTISE"] = address(of: node, ownHost(node.number)) }
+        if plan.hosts == .separate { variables["HOST"] = ownHost(node.name) }
+        if node.isPublic, !node.isJob { variables["ADVERTISE"] = address(of: node, ownHost(node.name)) }
         return variables
     }
 
     private var variablesOfClients: [String: String] {
-        let members = nodes.filter { $0.isBuiltIn && $0.isPublic }.map(\.number)
+        let members = nodes.filter { $0.isBuiltIn && $0.isPublic }.map(\.name)
         return ClientVariables.values(
             for: members.map { (place.host?($0) ?? NodeSettings.sharedHost, place.port(0, of: $0, plan)) },
             tokenPath: place.host == nil ? nil : "\(place.secrets)/client-token"
@@ -245,7 +245,7 @@ struct NodeExporter {
         _ own: [String: String]
     ) -> [String: String] {
         guard plan.hosts == .separate, let server = KnownServer(command) else { return [:] }
-        let added = server.clientVariables(for: command, own, host: ownHost(node.number))
+        let added = server.clientVariables(for: command, own, host: ownHost(node.name))
         if !added.isEmpty {
             note("\(ReadableText.list(added.keys.sorted())): added, so that clients on other hosts can connect")
         }
@@ -255,12 +255,12 @@ struct NodeExporter {
     /// Returns the variables that cluster.yaml cannot set, and the paths of the secrets.
     private func settingsOfMesh(_ node: NodeSettings, _ own: [String: String]) -> [String: String] {
         var variables = [
-            "NODE_ID": place.shared?.name ?? plan.exportedName(of: node.number),
-            "PORT": String(place.port(0, of: node.number, plan)),
+            "NODE_ID": place.shared?.name ?? plan.exportedName(of: node.name),
+            "PORT": String(place.port(0, of: node.name, plan)),
             "PUBLIC": String(node.isPublic), "WEBSOCKET": String(node.usesWebSocket),
         ]
         for (index, port) in node.namedPorts.enumerated() {
-            variables[port.variable] = String(place.port(index + 1, of: node.number, plan))
+            variables[port.variable] = String(place.port(index + 1, of: node.name, plan))
         }
         if node.ownID != nil { variables["NODE_ID"] = own["NODE_ID"] }
         guard node.program.isBuiltIn else { return variables }
@@ -281,14 +281,14 @@ struct NodeExporter {
     ]
 
     private func address(of node: NodeSettings, _ host: String?) -> String {
-        "\(node.usesWebSocket ? "ws" : "http")://\(host ?? "localhost"):\(place.port(0, of: node.number, plan))"
+        "\(node.usesWebSocket ? "ws" : "http")://\(host ?? "localhost"):\(place.port(0, of: node.name, plan))"
     }
 
     // MARK: Hosts and ports
 
     /// Returns the host name of a node in its own texts.
-    private func ownHost(_ number: Int) -> String {
-        place.shared?.host ?? place.host?(number) ?? NodeSettings.sharedHost
+    private func ownHost(_ member: NodeName) -> String {
+        place.shared?.host ?? place.host?(member) ?? NodeSettings.sharedHost
     }
 
     /// Returns a node's command with the hosts and ports of the place.
@@ -309,13 +309,13 @@ struct NodeExporter {
     ///   - use: the use of the text's addresses, unless an option in the text tells another.
     private mutating func placed(_ text: String, label: String, use: AddressUse, of node: NodeSettings) -> String {
         if !plan.roles.isEmpty, text.contains("node-"),
-            let named = (1...plan.nodes).last(where: { text.contains(NodeName.name(of: $0)) }),
-            !namesOfHosts.contains(NodeName.name(of: named))
+            let named = plan.nodeNames.last(where: { text.contains($0.text) }),
+            !namesOfHosts.contains(named.text)
         {
-            let names = "\(NodeName.name(of: named)), which is now called \(plan.exportedName(of: named))"
+            let names = "\(named), which is now called \(plan.exportedName(of: named))"
             note("\(label) contains \(names); write a list of its role instead")
         }
-        let whole = replacingPorts(in: text, of: node.number, keepsOwnHost: false)
+        let whole = replacingPorts(in: text, of: node.name, keepsOwnHost: false)
         guard place.host != nil else { return whole.text }
         if whole.lacksHost {
             let host = plan.hosts == .separate ? "{{host}}" : "127.0.0.1"
@@ -327,7 +327,7 @@ struct NodeExporter {
             let word = rest.prefix { !$0.isWhitespace }
             let gap = rest[word.endIndex...].prefix(while: \.isWhitespace)
             let own = AddressUse(of: word, after: previous, listeningOptions: options)
-            result += placed(word: String(word), label: label, use: own == .unknown ? use : own, of: node.number) + gap
+            result += placed(word: String(word), label: label, use: own == .unknown ? use : own, of: node.name) + gap
             // A backslash only continues a script's line.
             if word != "\\" { previous = word }
             rest = rest[gap.endIndex...]
@@ -336,8 +336,8 @@ struct NodeExporter {
     }
 
     /// Returns a word without blanks, with the hosts and ports of a place that has several hosts.
-    private mutating func placed(word: String, label: String, use: AddressUse, of number: Int) -> String {
-        let placed = replacingPorts(in: word, of: number, keepsOwnHost: use == .listened)
+    private mutating func placed(word: String, label: String, use: AddressUse, of member: NodeName) -> String {
+        let placed = replacingPorts(in: word, of: member, keepsOwnHost: use == .listened)
         let advice = "write 0.0.0.0 where the program listens, and {{host}} where it announces its address"
         if use == .unknown, placed.hasMovedOwnAddress {
             note("\(label): the node's own address became its name, but its use is unclear; \(advice)")
@@ -364,7 +364,7 @@ struct NodeExporter {
     ///
     /// With shared hosts, a port says which node a loopback address before it means. With separate hosts it does not:
     /// the loopback is the node's own, and a literal port stays as it is.
-    private func replacingPorts(in text: String, of own: Int, keepsOwnHost: Bool) -> PlacedText {
+    private func replacingPorts(in text: String, of own: NodeName, keepsOwnHost: Bool) -> PlacedText {
         var result = ""
         var (lacksHost, hasMovedOwnAddress) = (false, false)
         let isShared = plan.hosts == .shared
@@ -375,7 +375,7 @@ struct NodeExporter {
             rest = rest[digits.endIndex...]
             let loopback = isShared ? Self.loopbacks.first { result.hasSuffix($0 + ":") } : nil
             let mark = result.last == ":" ? result.unicodeScalars.dropLast().last.flatMap(HostMark.init) : nil
-            let owner = mark.map { $0.number ?? own }
+            let owner = mark.map { $0.node ?? own }
             guard let port = PortMention(digits, plan, followsLoopback: loopback != nil || isShared && mark != nil)
             else {
                 result += digits
@@ -383,34 +383,34 @@ struct NodeExporter {
             }
             // `{{port + 500}}` would be the port of a node far behind this one. Without such a node, it is one more port
             // of this node.
-            let namesNode = (1...plan.nodes).contains(port.number) && (isShared || owner == nil && !port.isOwn)
-            let number = namesNode ? port.number : owner ?? own
+            let namesNode = plan.nodeNames.contains(NodeName(port.number)) && (isShared || owner == nil && !port.isOwn)
+            let target = namesNode ? NodeName(port.number) : owner ?? own
             // In `host:4001@5001` both ports belong to the host.
-            if loopback == nil, number != own, result.last != ":", result.last != "@" {
-                lacksHost = lacksHost || !text.contains(HostMark(number: number).text)
+            if loopback == nil, target != own, result.last != ":", result.last != "@" {
+                lacksHost = lacksHost || !text.contains(HostMark(node: target).text)
             }
-            if let owner, owner != number {
+            if let owner, owner != target {
                 result.removeLast(2)
-                result += HostMark(number: number).text + ":"
+                result += HostMark(node: target).text + ":"
             }
-            if let loopback, let host = place.host, !(number == own && keepsOwnHost) {
-                hasMovedOwnAddress = hasMovedOwnAddress || port.isOwn && number == own
+            if let loopback, let host = place.host, !(target == own && keepsOwnHost) {
+                hasMovedOwnAddress = hasMovedOwnAddress || port.isOwn && target == own
                 result.removeLast(loopback.count + 1)
-                result += (port.isOwn && number == own ? place.shared?.host : nil) ?? host(number)
+                result += (port.isOwn && target == own ? place.shared?.host : nil) ?? host(target)
                 result += ":"
             }
-            let derived = place.derivedPort(port.index, of: number, plan) + port.number - number
+            let derived = place.derivedPort(port.index, of: target, plan) + port.number - target.number
             result += port.isFixed ? String(digits) : String(derived)
         }
         let placed = replacingHosts(in: result + rest, of: own)
         return PlacedText(text: placed, lacksHost: lacksHost, hasMovedOwnAddress: hasMovedOwnAddress)
     }
 
-    private func replacingHosts(in text: String, of own: Int) -> String {
+    private func replacingHosts(in text: String, of own: NodeName) -> String {
         var result = ""
         for scalar in text.unicodeScalars {
-            if let mark = HostMark(scalar), mark.number ?? own <= plan.nodes {
-                result += mark.number.flatMap { place.host?($0) } ?? ownHost(own)
+            if let mark = HostMark(scalar), (mark.node ?? own).number <= plan.nodes {
+                result += mark.node.flatMap { place.host?($0) } ?? ownHost(own)
             } else {
                 result.unicodeScalars.append(scalar)
             }
@@ -432,27 +432,27 @@ extension ClusterPlan {
     ///
     /// - Returns: notes for the user.
     fileprivate mutating func adaptToSecret() -> [String] {
-        let settings = (1...nodes).map(node)
+        let settings = nodeNames.map(node)
         let overHTTP = settings.filter { $0.program.isBuiltIn && !$0.usesWebSocket }
-        for node in overHTTP { overrides[node.number]?.usesWebSocket = true }
+        for node in overHTTP { overrides[node.name]?.usesWebSocket = true }
         for index in roles.indices where roles[index].worker.command == NodeProgram().command {
             roles[index].network.usesWebSocket = true
         }
         var notes: [String] = []
         if !overHTTP.isEmpty {
-            let names = ReadableText.few(overHTTP.map(\.name))
+            let names = ReadableText.few(overHTTP.map(\.name.text))
             notes.append("websocket: true for \(names), because links over HTTP cannot prove the mesh's secret")
         }
         let clients = settings.filter(\.isBesideMesh)
         if !clients.isEmpty {
             notes.append(
-                "\(ReadableText.few(clients.map(\.name))): to use the nodes in \(ClientVariables.nodes), your program has to "
+                "\(ReadableText.few(clients.map(\.name.text))): to use the nodes in \(ClientVariables.nodes), your program has to "
                     + "send the token from \(ClientVariables.tokenFile). To join their gossip, it has to prove the mesh's secret"
             )
         }
         let own = settings.filter { !$0.program.isBuiltIn && !$0.isBesideMesh }
         if !own.isEmpty, settings.contains(where: \.isBuiltIn) {
-            let names = ReadableText.few(own.map(\.name))
+            let names = ReadableText.few(own.map(\.name.text))
             notes.append("\(names): the built-in nodes refuse your program unless it proves the mesh's secret")
         }
         return notes

@@ -1,3 +1,5 @@
+import Supervision
+
 /// Nodes that one StatefulSet runs, because they have the same settings: its pods differ only in their names.
 ///
 /// Kubernetes names a volume after its pod, and a pod after its set. The name of a set therefore must not depend on how
@@ -28,9 +30,9 @@ struct NodeSet: Sendable {
     /// Returns as few sets as possible.
     ///
     /// - Parameter main: the number of the node whose set is called `node`. It need not exist yet.
-    static func all(of nodes: [ExportedNode], main: Int) -> [NodeSet] {
+    static func all(of nodes: [ExportedNode], main: NodeName) -> [NodeSet] {
         let runs = runs(of: nodes)
-        let mainIndex = runs.firstIndex { $0.contains { $0.number == main } } ?? runs.count
+        let mainIndex = runs.firstIndex { $0.contains { $0.settings.name == main } } ?? runs.count
         return runs.enumerated().map { index, nodes in
             if let role = nodes[0].role?.name {
                 let earlier = runs[..<index].count { $0[0].role?.name == role }
@@ -43,10 +45,10 @@ struct NodeSet: Sendable {
     }
 
     /// Returns the number of the first node in the largest set; of several, the first set counts.
-    static func startOfLargest(among nodes: [ExportedNode]) -> Int {
+    static func startOfLargest(among nodes: [ExportedNode]) -> NodeName {
         let runs = runs(of: nodes)
         let most = runs.map(\.count).max()
-        return runs.first { $0.count == most }?[0].number ?? 1
+        return runs.first { $0.count == most }?[0].settings.name ?? .first
     }
 
     private static func runs(of nodes: [ExportedNode]) -> [[ExportedNode]] {

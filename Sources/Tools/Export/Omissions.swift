@@ -107,11 +107,11 @@ extension NodeExporter {
 
     private func names() -> [String] {
         if plan.roles.isEmpty { return [] }
-        let last = "\(NodeName.name(of: plan.nodes)) is \(plan.exportedName(of: plan.nodes))"
+        let last = "\(NodeName(plan.nodes)) is \(plan.exportedName(of: NodeName(plan.nodes)))"
         let shift =
             "roles: when a role grows, the later ones get other numbers. That changes their {{number}}, their ports "
             + "and their `overrides`, so list the growing role last"
-        let keepsNames = (1...plan.nodes).allSatisfy { plan.exportedName(of: $0) == NodeName.name(of: $0) }
+        let keepsNames = plan.nodeNames.allSatisfy { plan.exportedName(of: $0) == $0.text }
         let renaming =
             "the nodes are named after their roles, so that each keeps its data when another role grows: \(last)"
         return (keepsNames ? [] : [renaming])
@@ -146,7 +146,7 @@ extension NodeExporter {
 
     /// Names the ports that the wire lets a node have on a separate host, and that the kernel keeps for root.
     private func privilegedPorts() -> [String] {
-        let fixed = plan.allRoles.map(\.worker.port) + (1...plan.nodes).map(plan.ownPort)
+        let fixed = plan.allRoles.map(\.worker.port) + plan.nodeNames.map(plan.ownPort)
         let ports = (fixed.compactMap(\.self) + plan.allRoles.flatMap(\.worker.portNumbers.values)).filter { $0 < 1024 }
         guard let lowest = ports.min() else { return [] }
         return [
@@ -193,7 +193,7 @@ extension NodeExporter {
         let note = "\(role.map { "roles.\($0)." } ?? "")hooks.\(hook.key): run its command yourself \(time)"
         // Only `ready` runs in a known node, so only its command can be filled in.
         guard [.ready, .readyOfRole].contains(hook),
-            let first = (1...plan.nodes).first(where: {
+            let first = plan.nodeNames.first(where: {
                 role == nil ? !plan.node($0).isJob : plan.role(of: $0)?.name == role
             })
         else { return note }

@@ -8,14 +8,14 @@ struct PodNames {
     /// The plan to export.
     let plan: ClusterPlan
     /// The number of the node whose set is called `node`.
-    let main: Int
+    let main: NodeName
     /// The name of each node's pod, beginning with that of node-1.
     let all: [String]
     /// What the user has to know in order to keep the volumes.
     let notes: [String]
 
     /// - Parameter chosenMain: the value of `--main`.
-    init(_ written: ClusterPlan, _ files: ProgramFiles, at place: Place, main chosenMain: Int?) throws(Failure) {
+    init(_ written: ClusterPlan, _ files: ProgramFiles, at place: Place, main chosenMain: NodeName?) throws(Failure) {
         func nodes(of plan: ClusterPlan) throws(Failure) -> [ExportedNode] {
             try Deployment(plan, files, at: place).nodes
         }
@@ -24,7 +24,7 @@ struct PodNames {
         plan = written.sharingSubstitutePeers
         let choosesMain = chosenMain == nil && plan.roles.isEmpty
         main =
-            if !choosesMain { chosenMain ?? 1 } else {
+            if !choosesMain { chosenMain ?? .first } else {
                 NodeSet.startOfLargest(among: try nodes(of: first.sharingSubstitutePeers))
             }
         let exported = try nodes(of: plan)
@@ -36,7 +36,7 @@ struct PodNames {
         let earlier = NodeSet.all(of: earlierNodes, main: earlierMain).flatMap(\.pods)
         let canKeep = NodeSet.all(of: exported, main: earlierMain).flatMap(\.pods) == earlier
         let upgrade = Self.note(from: earlier, to: all, keptBy: canKeep ? earlierMain : nil)
-        let absent = chosenMain.flatMap { $0 > written.nodes ? NodeName.name(of: $0) : nil }.map {
+        let absent = chosenMain.flatMap { $0.number > written.nodes ? $0 : nil }.map {
             "--main: there is no \($0), so no StatefulSet gets the name `node`. "
                 + "If that renames a running pod, the pod starts with an empty volume"
         }
@@ -54,11 +54,11 @@ struct PodNames {
 
     /// Names the pods whose names differ in manifests of version 0.3.1 and earlier, where the largest set is called
     /// `node`.
-    private static func note(from earlier: [String], to now: [String], keptBy main: Int?) -> String? {
+    private static func note(from earlier: [String], to now: [String], keptBy main: NodeName?) -> String? {
         let renamed = zip(earlier, now).filter { $0 != $1 }.map { "\($0) is now \($1)" }
         if renamed.isEmpty { return nil }
         let advice =
-            main.map { "keep the volumes by adding --main \(NodeName.name(of: $0)) to this and every later export" }
+            main.map { "keep the volumes by adding --main \($0) to this and every later export" }
             ?? "these pods start with empty volumes; see \"Kubernetes\" in CHANGELOG.md"
         return "if you have applied an export of version 0.3.1 or older (\(ReadableText.few(renamed))), \(advice)"
     }
@@ -71,10 +71,10 @@ extension ClusterPlan {
     /// adding node-3 would merge the sets and rename a pod.
     fileprivate var sharingSubstitutePeers: ClusterPlan {
         let hasReplacedPeer = mesh.knownPeers.map(node).contains { peer in
-            peer.isPublic && (peer.number > nodes || peer.isBesideMesh && !peer.isJob && !peer.canBeKnownPeer)
+            peer.isPublic && (peer.name.number > nodes || peer.isBesideMesh && !peer.isJob && !peer.canBeKnownPeer)
         }
         guard hasReplacedPeer else { return self }
-        let lists = Set((1...nodes).map { knownNumbers(of: $0, existing: 1...nodes) })
+        let lists = Set(nodeNames.map { knownNodes(of: $0, existing: nodeNames) })
         guard lists.count > 1 else { return self }
         var plan = self
         plan.mesh.knownPeers = Set(lists.joined()).sorted()

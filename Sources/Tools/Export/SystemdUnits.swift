@@ -36,7 +36,7 @@ struct SystemdUnits {
             folder: { "/var/lib/private/\(plan.name)/\($0)" },
             secrets: Self.credentials
         )
-        if let hosts { place.host = { hosts[$0 - 1] } }
+        if let hosts { place.host = { hosts[$0.number - 1] } }
         deployment = try Deployment(plan, files, at: place)
         self.hosts = hosts
     }
@@ -63,15 +63,15 @@ struct SystemdUnits {
     }
 
     private func localPrerequisites(of node: ExportedNode) -> [ExportedNode] {
-        deployment.prerequisites(of: node).filter { hosts?[$0.number - 1] == hosts?[node.number - 1] }
+        deployment.prerequisites(of: node).filter { hosts?[$0.place] == hosts?[node.place] }
     }
 
     private var notesOnHosts: [String] {
         guard deployment.plan.hosts == .separate, deployment.runsOwnPrograms else { return [] }
         let ports = "open the nodes' ports between the hosts, for UDP too if the program uses it"
         let servers = deployment.nodes.filter { !$0.isJob }
-        let aliases = servers.flatMap { node in node.aliases.filter { hosts?[node.number - 1] != $0 } }
-        let unknown = aliases.distinct + servers.filter { hosts?[$0.number - 1] != $0.name }.map(\.name)
+        let aliases = servers.flatMap { node in node.aliases.filter { hosts?[node.place] != $0 } }
+        let unknown = aliases.distinct + servers.filter { hosts?[$0.place] != $0.name }.map(\.name)
         if unknown.isEmpty { return [ports] }
         return [
             "\(ReadableText.few(unknown)): the hosts do not know these names; if the program dials them, "
@@ -91,7 +91,7 @@ struct SystemdUnits {
     var files: [(path: String, text: String)] {
         guard let hosts else { return files(for: deployment.nodes) }
         return hosts.enumerated().filter { hosts.firstIndex(of: $1) == $0 }.flatMap { _, host in
-            files(for: deployment.nodes.filter { hosts[$0.number - 1] == host }).map { ("\(host)/\($0)", $1) }
+            files(for: deployment.nodes.filter { hosts[$0.place] == host }).map { ("\(host)/\($0)", $1) }
         }
     }
 

@@ -217,10 +217,10 @@ struct ComposeFile {
 
     /// Moves a service named `node-2` to the second place, because commands take that name for the second node.
     private mutating func placeNumberedServices() {
-        let numbered = services.compactMap { service in NodeName.number(ofName: service.name).map { ($0, service) } }
-        services.removeAll { NodeName.number(ofName: $0.name) != nil }
-        for (number, service) in numbered.sorted(by: { $0.0 < $1.0 }) {
-            services.insert(service, at: max(0, min(number - 1, services.count)))
+        let numbered = services.compactMap { service in NodeName(text: service.name).map { ($0, service) } }
+        services.removeAll { NodeName(text: $0.name) != nil }
+        for (name, service) in numbered.sorted(by: { $0.0 < $1.0 }) {
+            services.insert(service, at: max(0, min(name.number - 1, services.count)))
         }
     }
 

@@ -20,7 +20,7 @@ extension Draft {
             source.read(File.absolutePath(of: path, in: source.clusterDirectory)).map(Result.success)
                 ?? .failure(MissingFile())
         }
-        let all = (1...plan.nodes).map(plan.node)
+        let all = plan.nodeNames.map(plan.node)
         return try all.map { node in
             var filled = try node.filled(among: all)
             filled.readiness = try node.readiness.map { try node.values(among: all).fill($0) }

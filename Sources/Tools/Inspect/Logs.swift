@@ -4,6 +4,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
+import Supervision
 
 // `logs` reads the nodes' files itself, so it works without a daemon. LogFollower, in ClusterFiles, merges and follows
 // them; LogPrinter filters the lines and prints them.
@@ -92,7 +93,7 @@ enum Logs {
     }
 
     /// Names the nodes without a log, which would look like nodes that have printed nothing.
-    private static func noteMissingLogs(of nodes: [String], _ layout: Layout, _ console: Console) {
+    private static func noteMissingLogs(of nodes: [NodeName], _ layout: Layout, _ console: Console) {
         let missing = nodes.filter { (try? FileInfo(at: layout.logPath(of: $0))) == nil }
         if let owner = missing.lazy.compactMap({ try? FileInfo(at: layout.nodePath($0)).uid }).first,
             owner != CurrentProcess.uid, CurrentProcess.uid != 0
@@ -143,7 +144,7 @@ enum Logs {
     }
 
     /// Throws if there are no logs at all, or none of a named node. Logs outlive the daemon and `down --keep`.
-    private static func check(_ logs: LogFollower, _ layout: Layout, needing names: [String]) throws(Failure) {
+    private static func check(_ logs: LogFollower, _ layout: Layout, needing names: [NodeName]) throws(Failure) {
         if try reporting(LogFollower(layout, nodes: nil)).nodes.isEmpty { throw .noCluster(in: layout.directory) }
         let missing = names.filter { !logs.nodes.contains($0) }
         if !missing.isEmpty { throw .noNodes(missing, labels: RecordedLabels(layout).read()) }
@@ -159,11 +160,11 @@ package struct LogPrinter {
     private let expression: RegularExpression?
     private let roles: RecordedLabels?
     /// The nodes whose lines may come; nil for all.
-    private let nodes: Set<String>?
+    private let nodes: Set<NodeName>?
     /// The length of the longest label so far.
     private var width = 0
 
-    package init(_ invocation: Invocation, _ roles: RecordedLabels? = nil, nodes: [String]? = nil) throws(Failure) {
+    package init(_ invocation: Invocation, _ roles: RecordedLabels? = nil, nodes: [NodeName]? = nil) throws(Failure) {
         self.roles = roles
         self.nodes = nodes.map { Set($0) }
         console = invocation.console
@@ -200,7 +201,7 @@ package struct LogPrinter {
 
     private func text(_ line: LogLine, label: String) -> String {
         let text = console.isScreen ? shown(ColouredText(line.text)) : line.text
-        let name = console.style(.of(node: line.node), label.leftAligned(in: width) + " |")
+        let name = console.style(.of(node: line.node.text), label.leftAligned(in: width) + " |")
         guard showsTime else { return "\(name) \(text)" }
         // Without the date and the zone.
         let time = "\(Timestamp(milliseconds: line.milliseconds))".dropFirst(11).dropLast()

@@ -63,7 +63,7 @@ struct MessageLines {
     }
 
     private func label(_ name: String, in message: NodeMessage) -> String {
-        let label = labels.label(of: name, at: message.time)
+        let label = labels.label(ofPeer: name, at: message.time)
         return label == name ? name : label.truncated(to: maxLabelLength)
     }
 
@@ -137,6 +137,6 @@ extension Style.Tone {
 
     /// Returns the colour of a node, the same in all output.
     package static func of(node name: String) -> Style.Tone {
-        ofNodes[(NodeName.number(in: name) ?? 0) % ofNodes.count]
+        ofNodes[(NodeName(typed: name)?.number ?? 0) % ofNodes.count]
     }
 }

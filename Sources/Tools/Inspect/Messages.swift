@@ -151,7 +151,7 @@ enum Messages {
 /// Selects messages by the options of the command line.
 struct MessageFilter {
     /// Nodes that send or receive the message; nil for all.
-    private let ends: [String]?
+    private let ends: [NodeName]?
     /// In small letters.
     private let type: String?
     private let link: NodePair?
@@ -175,10 +175,8 @@ struct MessageFilter {
     private static func link(_ text: String, of verb: Verb, expanding expand: ([String]) throws(Failure) -> [String])
         throws(Failure) -> NodePair
     {
-        func name(_ end: String) -> String? {
-            (try? expand([end]).first).flatMap {
-                $0 == NodeName.client ? $0 : NodeName.number(in: $0).map(NodeName.name(of:))
-            }
+        func name(_ end: String) -> NodeName? {
+            (try? expand([end]).first).flatMap { NodeName(linkEnd: $0) ?? NodeName(typed: $0) }
         }
         for dash in text.indices where text[dash] == "-" {
             let (one, other) = (String(text[..<dash]), String(text[text.index(after: dash)...]))
@@ -190,7 +188,7 @@ struct MessageFilter {
     }
 
     /// All nodes that the command line names.
-    var nodes: [String] { (ends ?? []) + (link.map { [$0.first, $0.second] } ?? []) }
+    var nodes: [NodeName] { (ends ?? []) + (link.map { [$0.first, $0.second] } ?? []) }
 
     /// Returns whether to show an event. Users always learn of missing messages.
     func passes(_ event: MessageEvent) -> Bool {
@@ -201,9 +199,10 @@ struct MessageFilter {
     }
 
     private func passes(_ message: NodeMessage) -> Bool {
-        if let ends, !ends.contains(message.from), !ends.contains(message.to) { return false }
+        let (from, to) = (NodeName(linkEnd: message.from), NodeName(linkEnd: message.to))
+        if let ends, !ends.contains(where: { $0 == from || $0 == to }) { return false }
         if let type, (message.type ?? message.kind).lowercased() != type { return false }
-        if let link, NodePair(message.from, message.to) != link { return false }
+        if let link, (from, to) != (link.first, link.second), (from, to) != (link.second, link.first) { return false }
         if let expression, !expression.matchesTextOrLine(message.text ?? message.readable ?? "") { return false }
         return true
     }

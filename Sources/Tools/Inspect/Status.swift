@@ -195,7 +195,6 @@ extension ClusterRecord {
             let pid = recorded ?? ProcessMarker.leaders(among: marked[layout.marker(of: node.name)] ?? []).first?.pid
             var status = NodeStatus(
                 name: node.name,
-                number: node.number,
                 // Show a running node as unready, because only the daemon knows whether it is ready.
                 state: pid == nil ? .stopped : .unready,
                 port: node.port,
@@ -207,7 +206,7 @@ extension ClusterRecord {
             if node.role != nil { status.label = labels.label(of: node.name) }
             status.published = node.aliases.published
             (status.isJob, status.isDone) = (node.isDone, node.isDone)
-            status.host = hosts?.host(of: node.number) ?? status.host
+            status.host = hosts?.host(of: node.name) ?? status.host
             status.pid = pid.map { Int($0) }
             status.restarts = node.restarts
             status.id = try InitRecord(in: status.directory).read()?.id

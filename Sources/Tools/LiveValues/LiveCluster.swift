@@ -58,8 +58,8 @@ package final class LiveCluster {
         self.plan = plan
         self.origin = origin
         labels = NodeLabels(status)
-        let numbers = status.servers.map(\.number)
-        waits = Waits(settle: plan.settle, roundTrip: plan.cluster.slowestRoundTrip(among: numbers))
+        let names = status.servers.map(\.name)
+        waits = Waits(settle: plan.settle, roundTrip: plan.cluster.slowestRoundTrip(among: names))
         loop = try HuntLoop(until: nil)
         control = try ControlClient(layout, DaemonWaiter(invocation, layout, loop.signals))
         client = WorkloadClient(plan, nodes: [], in: layout, loop.transport, enclosure: enclosure, loopback: loopback)
@@ -68,7 +68,7 @@ package final class LiveCluster {
         client.processes.replacesAfterFailure = true
         client.countsRepeats = false
         client.extraTime = waits.allowance / 2
-        try reporting(client.follow(members: numbers))
+        try reporting(client.follow(members: names))
     }
 
     deinit { client.cancelAll() }
@@ -76,7 +76,7 @@ package final class LiveCluster {
     /// Throws if cluster.yaml has been edited so that a request would go to somebody else's port.
     private static func requireSameAddresses(in plan: ClusterPlan, as status: ClusterStatus) throws(Failure) {
         for node in status.servers where plan.role(named: node.role) != nil {
-            let planned = plan.node(node.number)
+            let planned = plan.node(node.name)
             let hasPorts = planned.port == node.port && planned.namedPorts.allSatisfy { node.ports[$0.name] == $0.port }
             if hasPorts, planned.host == node.host { continue }
             throw Failure(
@@ -89,7 +89,7 @@ package final class LiveCluster {
     }
 
     /// Returns the ready nodes that take reads.
-    package func readers(in status: ClusterStatus) -> [Int] { client.readers(among: status.readyNumbers) }
+    package func readers(in status: ClusterStatus) -> [NodeName] { client.readers(among: status.readyNames) }
 
     package var now: Duration { MonotonicClock.now() - origin }
 
@@ -123,10 +123,10 @@ package final class LiveCluster {
     }
 
     /// Throws if a read shows that more reads cannot tell what each node holds.
-    package func requireTelling(_ read: Call, askedAt node: Int) throws(Failure) {
+    package func requireTelling(_ read: Call, askedAt node: NodeName) throws(Failure) {
         let place = plan.prefix(forRequest: "read")
         if let other = read.answer.redirectedTo, other != node {
-            let name = NodeName.name(of: node)
+            let name = node
             throw Failure(
                 .configuration,
                 "\(place)\(name) redirects reads to \(read.node), so the answers do not show the data of \(name)",
@@ -140,16 +140,16 @@ package final class LiveCluster {
 }
 
 extension ClusterStatus {
-    package var readyNumbers: [Int] { nodes.filter { $0.state == .ready }.map(\.number) }
+    package var readyNames: [NodeName] { nodes.filter { $0.state == .ready }.map(\.name) }
 
-    package var roles: [Int: NodeRole] {
+    package var roles: [NodeName: NodeRole] {
         nodes.reduce(into: [:]) { roles, node in
-            roles[node.number] = node.role.map { NodeRole($0, index: node.index ?? 1) }
+            roles[node.name] = node.role.map { NodeRole($0, index: node.index ?? 1) }
         }
     }
 
     /// Throws if the user has chosen a job to take writes.
-    package func refuseJobs(among names: [String]) throws(Failure) {
+    package func refuseJobs(among names: [NodeName]) throws(Failure) {
         guard let job = nodes.first(where: { $0.isJob && names.contains($0.name) }) else { return }
         throw Failure(.usage, "\(job.nameWithRole) is a job, which takes no writes", advice: "Name another node")
     }
@@ -157,7 +157,7 @@ extension ClusterStatus {
     /// Returns the nodes that may get writes.
     ///
     /// - Parameter names: those that the user has chosen; nil for all that take the plan's writes.
-    package func writers(_ names: [String]?, by plan: HuntPlan) throws(Failure) -> [Int] {
+    package func writers(_ names: [NodeName]?, by plan: HuntPlan) throws(Failure) -> [NodeName] {
         let missing = (names ?? []).filter { name in !nodes.contains { $0.name == name } }
         guard missing.isEmpty else { throw .noNodes(missing) }
         try refuseJobs(among: names ?? [])
@@ -170,7 +170,7 @@ extension ClusterStatus {
             throw Failure(.usage, "cannot write to \(other.name)\(role): hunt.yaml allows writes only to \(roles)")
         }
         let ready = chosen.filter { $0.state == .ready }
-        guard ready.isEmpty else { return ready.map(\.number) }
+        guard ready.isEmpty else { return ready.map(\.name) }
         let labels = NodeLabels(self)
         let problem: Sentence =
             chosen.count == 1

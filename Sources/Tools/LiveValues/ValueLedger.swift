@@ -1,5 +1,6 @@
 import Basics
 import HuntModel
+import Supervision
 
 /// Records which node has shown which value, and decides when a node has to be read again.
 ///
@@ -9,7 +10,7 @@ import HuntModel
 package struct ValueLedger {
     /// A key at a node.
     struct Place: Hashable {
-        let node: Int
+        let node: NodeName
         let key: String
     }
 
@@ -27,17 +28,17 @@ package struct ValueLedger {
         package let key: String
         /// The number that a counter shows once it includes this write; nil unless the nodes count.
         package var count: Int?
-        package let origin: Int
+        package let origin: NodeName
         /// From the start of the write to its acknowledgement.
         package let write: ClosedRange<Duration>
         /// In the order of their discovery; the times count from the start of the write.
-        package var arrivals: [(node: Int, time: ClosedRange<Duration>)] = []
+        package var arrivals: [(node: NodeName, time: ClosedRange<Duration>)] = []
         /// The nodes that are still read.
-        package var awaited: [Int: Wait] = [:]
+        package var awaited: [NodeName: Wait] = [:]
         /// The last read of each node that had not shown the value by the timeout.
         package var misses: [Call] = []
         /// The nodes that were removed before the timeout: how long after the write, and the wait that this ended.
-        var departures: [Int: (age: Duration, wait: Wait?)] = [:]
+        var departures: [NodeName: (age: Duration, wait: Wait?)] = [:]
 
         package func isAmong(_ shown: Set<String>) -> Bool {
             guard let count else { return shown.contains(text) }
@@ -66,7 +67,7 @@ package struct ValueLedger {
     /// The indices of the values for which some node is still read.
     package private(set) var open: Set<Int> = []
     /// The same indices, by node and key.
-    private var awaited: [Int: [String: [Int]]] = [:]
+    private var awaited: [NodeName: [String: [Int]]] = [:]
     package private(set) var arrivalCount = 0
     /// Whether a value stays when the next is written; nil until two writes to one node have shown it.
     package private(set) var keepsValues: Bool?
@@ -77,7 +78,7 @@ package struct ValueLedger {
         self.keepsValues = keepsValues
     }
 
-    mutating func written(_ value: Value, for nodes: [Int]) {
+    mutating func written(_ value: Value, for nodes: [NodeName]) {
         var value = value
         for node in nodes {
             value.awaited[node] = Wait()
@@ -105,7 +106,7 @@ package struct ValueLedger {
         return max(minPause * keys / Self.maxReadsPerPause, age / Self.pausesPerAge)
     }
 
-    private mutating func apply(_ read: Call, showing shown: Set<String>, at node: Int, to index: Int) {
+    private mutating func apply(_ read: Call, showing shown: Set<String>, at node: NodeName, to index: Int) {
         guard var wait = values[index].awaited.removeValue(forKey: node) else { return }
         let sent = values[index].write.lowerBound
         // The write that shows whether values stay may overtake the previous one. A node with the newer is up to date.
@@ -124,7 +125,7 @@ package struct ValueLedger {
         if values[index].awaited.isEmpty { open.remove(index) }
     }
 
-    mutating func left(_ node: Int, at now: Duration) {
+    mutating func left(_ node: NodeName, at now: Duration) {
         awaited[node] = nil
         // A newcomer takes the number of a node that has left, but is not expected to have that node's values.
         for index in values.indices where values[index].departures[node] == nil {

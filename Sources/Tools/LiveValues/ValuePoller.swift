@@ -26,7 +26,7 @@ package final class ValuePoller {
     package private(set) var ledger: ValueLedger
     private var failure: Failure?
     /// The node that was last asked to take a write.
-    private var lastWriter = 0
+    private var lastWriter = NodeName.first
     private var sleeping: [ValueLedger.Place: TimerID] = [:]
     private var queue: ArraySlice<ValueLedger.Place> = []
     /// The places that are in the queue, or are being read.
@@ -49,7 +49,7 @@ package final class ValuePoller {
     }
 
     /// Writes a value and waits for the answer; see ``beginWrite(_:key:count:trying:done:)``.
-    package func write(_ text: String, key: String, trying nodes: [Int], until deadline: Instant?) throws(Failure)
+    package func write(_ text: String, key: String, trying nodes: [NodeName], until deadline: Instant?) throws(Failure)
         -> Written
     {
         let count = try nextCount(of: key, until: deadline)
@@ -57,7 +57,7 @@ package final class ValuePoller {
             beginWrite(text, key: key, count: count, trying: nodes, done: $0)
         }
         guard let written else {
-            let writer = cluster.labels.label(of: NodeName.name(of: lastWriter))
+            let writer = cluster.labels.label(of: lastWriter)
             throw Failure(.timedOut, "timed out: \(writer) has not answered a write")
         }
         return written
@@ -70,7 +70,7 @@ package final class ValuePoller {
         _ text: String,
         key: String,
         count: Int?,
-        trying nodes: [Int],
+        trying nodes: [NodeName],
         done: @escaping (Written) -> Void
     ) {
         let node = nodes[0]
@@ -116,14 +116,14 @@ package final class ValuePoller {
     }
 
     /// Begins to read the nodes. The writer comes first; a fixed order of the others would make the last look slow.
-    package func follow(_ value: ValueLedger.Value, at nodes: [Int]) {
+    package func follow(_ value: ValueLedger.Value, at nodes: [NodeName]) {
         ledger.written(value, for: nodes)
         for node in nodes.filter({ $0 == value.origin }) + nodes.filter({ $0 != value.origin }).shuffled() {
             enqueue(ValueLedger.Place(node: node, key: value.key))
         }
     }
 
-    package func left(_ node: Int) { ledger.left(node, at: cluster.now) }
+    package func left(_ node: NodeName) { ledger.left(node, at: cluster.now) }
 
     /// Lets the reads go on for a while; throws if they have turned out to be useless.
     package func poll(for time: Duration) throws(Failure) {

@@ -79,7 +79,7 @@ final class MaelstromTest {
         (origin, result.start) = (MonotonicClock.now(), Timestamp.microsecondsNow())
         let clients = makeClients(for: status)
         clients.begin(rate: setup.rate, for: setup.duration)
-        var faults: Result<(history: History, leader: Int), Failure>?
+        var faults: Result<(history: History, leader: NodeName), Failure>?
         let story = setup.nemesis.story(nodes: cluster.nodes.count, until: setup.duration, seed: setup.seed)
         let player = StoryPlayer(story, in: cluster, after: FirstWrite.Start(), at: origin) { faults = $0 }
         activity = "testing"
@@ -103,7 +103,7 @@ final class MaelstromTest {
         // Except after Ctrl-C, the verdict stands whatever fails here, and the end of the cluster stops the other nodes.
         for node in cluster.nodes {
             open += 1
-            cluster.control.sendAside(APICall(.stop, on: NodeName.name(of: node))) { _ in open -= 1 }
+            cluster.control.sendAside(APICall(.stop, on: node)) { _ in open -= 1 }
             while open >= (node == cluster.nodes.last ? 1 : Self.maxOpenStops) {
                 do {
                     try loop.turn()
@@ -117,10 +117,10 @@ final class MaelstromTest {
 
     private func makeClients(for status: ClusterStatus) -> TestClients {
         let mesh = cluster.mesh
-        let nodes = cluster.nodes.map { number -> TestClients.Target in
-            let pid = status.nodes.first { $0.number == number }?.pid.map(Int32.init)
-            let log = NodeLog(at: cluster.logPath(of: number), writtenBy: pid)
-            return (setup.plan.id(of: number), .loopbackIPv4(port: UInt16(mesh.node(number).port)), log)
+        let nodes = cluster.nodes.map { name -> TestClients.Target in
+            let pid = status.nodes.first { $0.name == name }?.pid.map(Int32.init)
+            let log = NodeLog(at: cluster.logPath(of: name), writtenBy: pid)
+            return (setup.plan.id(of: name), .loopbackIPv4(port: UInt16(mesh.node(name).port)), log)
         }
         let made = TestClients(
             result.record,

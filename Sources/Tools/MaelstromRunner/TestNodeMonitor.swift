@@ -6,6 +6,7 @@ import EventLoop
 import HuntModel
 import HuntRunner
 import MaelstromModel
+import Supervision
 
 /// Something that ends a test before its verdict: a node has broken the protocol, or its process has ended.
 struct Mishap {
@@ -35,7 +36,7 @@ final class TestNodeMonitor: EventSource {
     private let cluster: HuntedCluster
     private let setup: TestSetup
     private let events: EventStream<ClusterEvent>
-    private var ready: Set<String> = []
+    private var ready: Set<NodeName> = []
     private var trouble: Result<ClusterEvent, Failure>?
     /// Empty without `--log-stderr`.
     private var logs: [LogFile] = []
@@ -53,7 +54,7 @@ final class TestNodeMonitor: EventSource {
         // The stream has read the first events together with its head.
         cluster.loop.schedule(after: .zero) { [weak self] in self?.ready(.readable) }
         guard setup.invocation.arguments.has(TestSetup.logs) else { return }
-        logs = cluster.nodes.map { LogFile(of: setup.plan.id(of: $0), at: cluster.logPath(of: $0)) }
+        logs = cluster.nodes.map { LogFile(of: $0, at: cluster.logPath(of: $0)) }
         timer.set(after: .zero)
     }
 
@@ -113,7 +114,9 @@ final class TestNodeMonitor: EventSource {
 
     private func printLogs() {
         for log in logs {
-            repeat { for line in log.readNew() { say("\(line.node) | \(line.text)") } } while log.hasMore
+            repeat {
+                for line in log.readNew() { say("\(setup.plan.id(of: line.node)) | \(line.text)") }
+            } while log.hasMore
         }
         timer.set(after: Self.logInterval)
     }

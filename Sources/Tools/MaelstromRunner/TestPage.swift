@@ -49,6 +49,7 @@ struct TestPage {
         let (history, checker) = (excerpt, result.record.workload.checker)
         let ids = setup.ids
         var run = SavedRun()
+        run.naming = setup.plan.id
         let omitted = result.record.requestCount - history.calls.count
         if omitted > 0 {
             run.note(
@@ -77,9 +78,7 @@ struct TestPage {
             "command": .string(setup.again),
             "history": history.json(keep: checker.name, breach: breach, ids: ids),
         ])
-        var status = try cluster.status()
-        for index in status.nodes.indices { status.nodes[index].name = setup.plan.id(of: status.nodes[index].number) }
-        return run.document(status, configuration: nil, savedAt: .now())
+        return run.document(try cluster.status(), configuration: nil, savedAt: .now())
     }
 
     private func addMessages(of cluster: HuntedCluster, to run: inout SavedRun) throws(Failure) {
@@ -90,7 +89,7 @@ struct TestPage {
         for var message in all.lazy.filter({ message in periods.contains { $0.contains(message.time) } }).prefix(
             Self.maxMessages
         ) {
-            (message.from, message.to) = (ids.label(of: message.from), ids.label(of: message.to))
+            (message.from, message.to) = (ids.label(ofPeer: message.from), ids.label(ofPeer: message.to))
             run.add(.message(message))
         }
         guard let oldest = all.first else { return run.note("No message between nodes was recorded") }

@@ -3,6 +3,7 @@ import ClusterFiles
 import HuntModel
 import HuntRunner
 import Posix
+import Supervision
 
 /// What has come of a test.
 struct TestResult {
@@ -40,14 +41,16 @@ struct TestResult {
 struct TestLogs {
     private static let maxExcerptBytes: Int64 = 1 << 20
 
-    private let paths: [String: String]
+    private let logs: [String: (node: NodeName, path: String)]
 
     init(_ cluster: HuntedCluster, _ setup: TestSetup) {
-        paths = Dictionary(uniqueKeysWithValues: cluster.nodes.map { (setup.plan.id(of: $0), cluster.logPath(of: $0)) })
+        logs = Dictionary(
+            uniqueKeysWithValues: cluster.nodes.map { (setup.plan.id(of: $0), ($0, cluster.logPath(of: $0))) }
+        )
     }
 
     func tail(of node: String, lines count: Int) -> [LogLine] {
-        paths[node].map { LogFile(of: node, at: $0).tail(lines: count) } ?? []
+        logs[node].map { LogFile(of: $0, at: $1).tail(lines: count) } ?? []
     }
 
     /// Returns the last lines that a node had written when a call ended.
@@ -56,9 +59,9 @@ struct TestLogs {
     ///
     /// - Parameter shown: the calls that get an excerpt. Each begins behind the previous one of its node.
     func lines(until call: Call, among shown: [Call], count: Int) -> [LogLine] {
-        guard let path = paths[call.node], let end = call.logEnd else { return [] }
+        guard let (node, path) = logs[call.node], let end = call.logEnd else { return [] }
         let start = shown.filter { $0.node == call.node && $0.ended < call.ended }.compactMap(\.logEnd).max() ?? 0
-        let log = LogFile(of: call.node, at: path)
+        let log = LogFile(of: node, at: path)
         return log.lines(from: start, to: end, atMostBytes: Self.maxExcerptBytes).suffix(count)
     }
 }

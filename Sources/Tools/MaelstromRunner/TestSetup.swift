@@ -165,7 +165,7 @@ struct TestSetup {
         let names = words(of: Self.nodes)
         cluster.nodes = names.count
         plan.firstID = names.first == "n0" ? 0 : 1
-        guard (1...Self.maxNodes).contains(names.count), names == (1...names.count).map(plan.id) else {
+        guard (1...Self.maxNodes).contains(names.count), names == NodeName.upTo(names.count).map(plan.id) else {
             throw .usage(
                 "--nodes takes up to \(Self.maxNodes) names that count up from n0 or n1, such as n1,n2,n3, not \"\(typed)\"",
                 of: verb
@@ -303,7 +303,7 @@ struct TestSetup {
 
     /// The names that the program knows, such as `n0` for node-1.
     var ids: NodeLabels {
-        let pairs = (1...cluster.nodes).map { (NodeName.name(of: $0), plan.id(of: $0)) }
+        let pairs = cluster.nodeNames.map { ($0, plan.id(of: $0)) }
         return NodeLabels(Dictionary(uniqueKeysWithValues: pairs))
     }
 }

@@ -6,6 +6,7 @@ import JSON
 import LiveValues
 import Posix
 import Submitting
+import Supervision
 import Workload
 
 // `send` submits transactions through the daemon, or writes values as hunt.yaml says.
@@ -126,7 +127,7 @@ enum Send {
         }
     }
 
-    static func namedNode(_ invocation: Invocation) throws(Failure) -> String? {
+    static func namedNode(_ invocation: Invocation) throws(Failure) -> NodeName? {
         try invocation.arguments[node].map { text throws(Failure) in
             guard let nodes = try invocation.roles(in: [text])[text] else { return try invocation.node(named: text) }
             let ready = try ControlClient(invocation).status().nodes.first { $0.role == text && $0.state == .ready }
@@ -165,7 +166,7 @@ enum Send {
         try sender.finish()
     }
 
-    private static func sample(_ client: ControlClient, _ node: String?) throws(Failure) -> [UInt8] {
+    private static func sample(_ client: ControlClient, _ node: NodeName?) throws(Failure) -> [UInt8] {
         let status = try client.status()
         if let request = status.sample { return request.bytes() }
         let recipient = try sampleRecipient(among: status.nodes, node)
@@ -184,12 +185,12 @@ enum Send {
     }
 
     /// Returns the public key of the given node, or of the first ready one; the node's name if its `.env` has no key.
-    private static func sampleRecipient(among nodes: [NodeStatus], _ name: String?) throws(Failure) -> String {
+    private static func sampleRecipient(among nodes: [NodeStatus], _ name: NodeName?) throws(Failure) -> String {
         guard let node = nodes.first(where: { name == nil ? $0.state == .ready && !$0.isClient : $0.name == name })
         else {
             if let name { throw .noNodes([name]) }
             throw Failure(.failed, "no node is ready", advice: "Check the nodes with: supervisor status")
         }
-        return try reporting(DotEnv.load(from: node.directory))["MY_PUBLIC_KEY"] ?? node.name
+        return try reporting(DotEnv.load(from: node.directory))["MY_PUBLIC_KEY"] ?? node.name.text
     }
 }

@@ -16,7 +16,7 @@ struct SendValue {
     private let invocation: Invocation
     private let status: ClusterStatus
     private let poller: ValuePoller
-    private let writers: [Int]
+    private let writers: [NodeName]
     private var cluster: LiveCluster { poller.cluster }
     private var plan: HuntPlan { cluster.plan }
 
@@ -111,7 +111,7 @@ struct SendValue {
         let sent = Int(Timestamp.now().milliseconds) - Int((cluster.now - value.write.lowerBound) / .milliseconds(1))
         return Wave(
             of: value.count.map(String.init) ?? value.text,
-            from: NodeName.name(of: value.origin),
+            from: value.origin,
             sentMilliseconds: sent
         )
     }
@@ -132,7 +132,7 @@ struct SendValue {
             try poller.poll(for: Self.reportInterval)
             if MonotonicClock.now() >= end { return }
             wave.seen = poller.ledger.values[0].arrivals.dropFirst(reported).map {
-                Wave.Sighting(at: NodeName.name(of: $0.node), afterSeconds: $0.time.upperBound.seconds)
+                Wave.Sighting(at: $0.node, afterSeconds: $0.time.upperBound.seconds)
             }
             reported += wave.seen.count
             if try !report(wave), onlyWhileWatched { return }
@@ -148,36 +148,36 @@ struct SendValue {
         try follow(written, wave, until: invocation.deadlineForNodes(), onlyWhileWatched: false)
         let value = poller.ledger.values[0]
         let lacking = value.awaited.keys.sorted()
-        try show(value, id: id, lacking: lacking.map(NodeName.name))
+        try show(value, id: id, lacking: lacking)
         guard let first = lacking.first else { return }
         let labels = invocation.console.labels
         let evidence: Sentence = value.awaited[first]?.lastRead.map { "\n\(cluster.evidence($0))" } ?? ""
         throw Failure(
             .timedOut,
-            "timed out: no read has shown the value on \(labels.few(lacking.map(NodeName.name)))\(evidence)",
+            "timed out: no read has shown the value on \(labels.few(lacking))\(evidence)",
             advice: status.mesh.faults.isEmpty
                 ? "Wait for it with: supervisor wait --converged" : "Clear the faults with: supervisor heal"
         )
     }
 
-    private func show(_ value: ValueLedger.Value, id: String, lacking: [String]) throws(Failure) {
-        let origin = NodeName.name(of: value.origin)
+    private func show(_ value: ValueLedger.Value, id: String, lacking: [NodeName]) throws(Failure) {
+        let origin = value.origin
         if invocation.wantsJSON {
             let seen = value.arrivals.map { node, time -> JSONValue in
                 [
-                    "node": .string(NodeName.name(of: node)), "after_seconds": .seconds(time.upperBound),
+                    "node": .node(node), "after_seconds": .seconds(time.upperBound),
                     "lacked_seconds": .seconds(time.lowerBound),
                 ]
             }
             let document: JSONValue = [
-                "ids": .strings([id]), "origin": .string(origin), "seen": .array(seen), "lacking": .strings(lacking),
+                "ids": .strings([id]), "origin": .node(origin), "seen": .array(seen), "lacking": .nodes(lacking),
             ]
             return try invocation.console.print(document)
         }
         var table = Table([("NODE", .left), ("LACKED IT AT", .right), ("HAD IT AT", .right)])
         for (node, time) in value.arrivals {
             let lacked = time.lowerBound > .zero ? ReadableText.span(time.lowerBound) : "-"
-            table.append([NodeName.name(of: node), lacked, ReadableText.span(time.upperBound)].map { Table.Cell($0) })
+            table.append([node.text, lacked, ReadableText.span(time.upperBound)].map { Table.Cell($0) })
         }
         let nodes = ReadableText.count(cluster.readers(in: status).count, "ready node")
         let summary =

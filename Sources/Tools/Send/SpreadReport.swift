@@ -41,7 +41,8 @@ struct SpreadReport {
         self.spread = spread
         self.reach = reach
         steps = spread.steps.values.sorted { left, right in
-            left.arrived == right.arrived ? NodePair.isBefore(left.node, right.node) : left.arrived < right.arrived
+            left.arrived == right.arrived
+                ? String.areInNumberOrder(left.node, right.node) : left.arrived < right.arrived
         }
     }
 
@@ -55,7 +56,7 @@ struct SpreadReport {
         guard !lacking.isEmpty else { return nil }
         return Failure(
             .timedOut,
-            "timed out: \(labels().list(lacking)) \(lacking.count == 1 ? "lacks" : "lack") the transaction",
+            "timed out: \(ReadableText.list(lacking.map { labels().label(ofPeer: $0) })) \(lacking.count == 1 ? "lacks" : "lack") the transaction",
             advice: "Look for faults and links with: supervisor status"
         )
     }

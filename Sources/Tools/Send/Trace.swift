@@ -16,7 +16,7 @@ enum Trace {
 
     static func run(
         _ transaction: [UInt8],
-        to node: String?,
+        to node: NodeName?,
         _ client: ControlClient,
         _ invocation: Invocation
     ) throws(Failure) {
@@ -28,8 +28,8 @@ enum Trace {
         let (id, origin) = (receipt.id, receipt.node)
         if !invocation.wantsJSON { try invocation.console.print(id) }
         if receipt.isDuplicate { invocation.console.note(Send.duplicateNote) }
-        var spread = TransactionSpread(of: transaction, id: id, from: origin)
-        spread.clients = Set(before.nodes.filter(\.isClient).map(\.name))
+        var spread = TransactionSpread(of: transaction, id: id, from: origin.text)
+        spread.clients = Set(before.nodes.filter(\.isClient).map(\.name.text))
         let reach = try follow(&spread, stream, client, since: before, until: invocation.deadlineForNodes())
         if spread.missed > 0 {
             let messages = ReadableText.count(spread.missed, "message")
@@ -102,7 +102,7 @@ enum Trace {
 extension ClusterStatus {
     /// Returns whether the processes that a message passes through are those of an earlier status.
     fileprivate func keepsWay(of step: TransactionSpread.Step, since earlier: ClusterStatus) -> Bool {
-        let pids = [self, earlier].map { $0.nodes.filter { [step.from, step.node].contains($0.name) }.map(\.pid) }
+        let pids = [self, earlier].map { $0.nodes.filter { [step.from, step.node].contains($0.name.text) }.map(\.pid) }
         return wirePID == earlier.wirePID && pids[0] == pids[1]
     }
 }
@@ -125,11 +125,11 @@ struct Reach: Equatable {
     init(_ status: ClusterStatus, from origin: String) {
         // A node that does not report its peers may be linked with any other.
         let ready = status.readyMembers.map(\.name)
-        let reached = status.readyNodes(reachableFrom: origin, unknownPeers: ready)
-        nodes = status.nodes.map(\.name).filter(reached.contains)
+        let reached = NodeName(text: origin).map { status.readyNodes(reachableFrom: $0, unknownPeers: ready) } ?? []
+        nodes = status.nodes.map(\.name).filter(reached.contains).map(\.text)
         areAllEqual = status.mesh.isConverged == true && !status.hasUnknownPools
         others = status.members.filter { !reached.contains($0.name) }.map { node in
-            Other(name: node.name, reason: node.state == .ready ? "no link leads there" : node.state.rawValue)
+            Other(name: node.name.text, reason: node.state == .ready ? "no link leads there" : node.state.rawValue)
         }
     }
 }

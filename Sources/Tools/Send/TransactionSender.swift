@@ -3,6 +3,7 @@ import CommandKit
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 /// Submits transactions and prints their ids, in order.
 struct TransactionSender {
@@ -12,7 +13,7 @@ struct TransactionSender {
     private static let batchTime: Duration = .milliseconds(200)
 
     private let client: ControlClient
-    private let node: String?
+    private let node: NodeName?
     private let invocation: Invocation
     private var batch: [(number: Int, text: [UInt8])] = []
     /// What the numbers in ``batch`` count.
@@ -28,7 +29,7 @@ struct TransactionSender {
     /// How many of the failures may have been stored all the same, because their node exited before it answered.
     private var uncertainCount = 0
 
-    init(_ client: ControlClient, node: String?, _ invocation: Invocation) {
+    init(_ client: ControlClient, node: NodeName?, _ invocation: Invocation) {
         self.client = client
         self.node = node
         self.invocation = invocation

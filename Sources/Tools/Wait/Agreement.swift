@@ -4,6 +4,7 @@ import ControlAPI
 import HuntModel
 import HuntStories
 import LiveValues
+import Supervision
 import Workload
 
 /// Compares one round of reads, for `wait --converged`.
@@ -19,7 +20,7 @@ struct Agreement {
         hasValues = reads.contains { $0.found != nil }
         differences = reads.filter { !$0.isAcknowledged && !$0.answer.isMissingKey }
             .map {
-                "cannot read from \(labels.label(of: $0.node)): \($0.answer.sentence.text(with: labels))"
+                "cannot read from \(labels.label(ofPeer: $0.node)): \($0.answer.sentence.text(with: labels))"
             }
         let byKey = Dictionary(grouping: reads.filter { $0.isAcknowledged || $0.answer.isMissingKey }, by: \.key)
         for (key, reads) in byKey.sorted(on: \.key) {
@@ -34,18 +35,18 @@ struct Agreement {
         let all = Set(reads.flatMap(\.answer.values))
         let lacks = reads.compactMap { read -> String? in
             let missing = all.subtracting(read.answer.values).sorted().map(shown)
-            return missing.isEmpty ? nil : "\(labels.label(of: read.node)) lacks \(ReadableText.few(missing))"
+            return missing.isEmpty ? nil : "\(labels.label(ofPeer: read.node)) lacks \(ReadableText.few(missing))"
         }
         guard lacks.isEmpty, isOrdered else { return lacks }
         return reads.filter { $0.answer.values != reads[0].answer.values }
             .map {
-                "\(labels.label(of: $0.node)) has the same values, "
-                    + "but in a different order than \(labels.label(of: reads[0].node))"
+                "\(labels.label(ofPeer: $0.node)) has the same values, "
+                    + "but in a different order than \(labels.label(ofPeer: reads[0].node))"
             }
     }
 
     private static func compareSingles(_ reads: [Call], _ labels: NodeLabels) -> [String] {
-        let holding = { (read: Call) in "\(labels.label(of: read.node)) has \(shown(read.found ?? "nothing"))" }
+        let holding = { (read: Call) in "\(labels.label(ofPeer: read.node)) has \(shown(read.found ?? "nothing"))" }
         return reads.filter { $0.found != reads[0].found }.map { "\(holding($0)), but \(holding(reads[0]))" }
     }
 
@@ -72,11 +73,11 @@ extension LiveCluster {
         -> Agreement?
     {
         try plan.requireReads(toTell: "whether the nodes have converged")
-        try reporting(client.follow(members: status.servers.map(\.number), roles: status.roles))
+        try reporting(client.follow(members: status.servers.map(\.name), roles: status.roles))
         let nodes = readers(in: status)
         let keys = (1...plan.keys).map(ClientRequest.key) + others
         let answers: [[Call]]? = try wait(until: deadline) { done in
-            var byNode: [Int: [Call]] = [:]
+            var byNode: [NodeName: [Call]] = [:]
             if nodes.isEmpty { done([]) }
             for node in nodes {
                 client.readEverywhere(keys, among: [node], since: origin) {
@@ -109,7 +110,7 @@ extension LiveCluster {
     }
 
     /// Finds out whether the program answers with an error for a key that nobody has written.
-    private func learnMissingKey(at node: Int, until deadline: Instant) throws(Failure) {
+    private func learnMissingKey(at node: NodeName, until deadline: Instant) throws(Failure) {
         guard client.missingKeyAnswer == nil else { return }
         let key = ClientRequest.key(Story.maxValue + 1)
         let answer: NodeAnswer? = try wait(until: deadline) { client.ask(.read, key: key, at: node, done: $0) }

@@ -83,18 +83,17 @@ package final class ForbiddenLineScanner {
             return timer.set(after: behind.allSatisfy(\.isUnsettled) ? pause : .microseconds(1))
         }
         for log in logs where isSearching && !log.hasMore { search(log.finish()) }
-        unreadLog = unreadLog ?? behind.first?.node
+        unreadLog = unreadLog ?? behind.first?.node.text
         ending.take()?.done()
     }
 
     /// Opens the logs of all nodes that have a folder by now, since nodes may join.
     private func openNewLogs() {
         // A failed listing is repeated at the next look.
-        let names = (try? Directory.list(layout.directory)) ?? []
-        for name in names.sorted()
-        where NodeName.number(ofName: name) != nil && !logs.contains(where: { $0.node == name }) {
+        let names = (try? layout.nodesWithFolders()) ?? []
+        for name in names where !logs.contains(where: { $0.node == name }) {
             let log = LogFile(of: name, at: layout.logPath(of: name))
-            log.beginSearch(holdsFile: true) { [unowned self] in unreadLog = name }
+            log.beginSearch(holdsFile: true) { [unowned self] in unreadLog = name.text }
             logs.append(log)
         }
     }
@@ -104,14 +103,14 @@ package final class ForbiddenLineScanner {
         let relative = { [layout] (text: String) in text.replacing(layout.directory, with: ".") }
         if let text = rules.match(line.text).map(relative).flatMap(rules.match) { return text }
         guard findsReports, let report = BugReport(line: line.text) else { return nil }
-        return report.isDeath && mayDie(line.node) ? nil : relative(report.summary)
+        return report.isDeath && mayDie(line.node.text) ? nil : relative(report.summary)
     }
 
     private func search(_ lines: [LogLine]) {
         for line in lines {
             guard let text = forbiddenText(in: line) else { continue }
             let quote = text.count > Self.maxQuoteLength ? "\(text.prefix(Self.maxQuoteLength))…" : text
-            found = (line.node, ReadableText.onOneLine(quote), rules.marks(in: text), MonotonicClock.now())
+            found = (line.node.text, ReadableText.onOneLine(quote), rules.marks(in: text), MonotonicClock.now())
             return
         }
     }

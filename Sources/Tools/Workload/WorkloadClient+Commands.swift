@@ -4,6 +4,7 @@ import ClusterFiles
 import EventLoop
 import HuntModel
 import Posix
+import Supervision
 import WireCalls
 
 /// Runs the programs that hunt.yaml names.
@@ -25,7 +26,7 @@ extension WorkloadClient {
         } catch {
             return exchange.fail("\(error)")
         }
-        run(command, variables, on: node.number, timeout: request.timeout, exchange) { result in
+        run(command, variables, on: node.name, timeout: request.timeout, exchange) { result in
             guard case .code(let code) = result.status else {
                 var answer = NodeAnswer(.unknown, result.complaint ?? "")
                 answer.isSpawnFailure = result.isSpawnFailure
@@ -50,7 +51,7 @@ extension WorkloadClient {
     func run(
         _ command: [String],
         _ variables: [String: String],
-        on host: Int?,
+        on host: NodeName?,
         timeout: Duration,
         _ exchange: Exchange,
         meaning: @escaping (NodeCommand.Result) -> NodeAnswer
@@ -67,14 +68,14 @@ extension WorkloadClient {
     func start(
         _ command: [String],
         _ variables: [String: String],
-        on host: Int?,
+        on host: NodeName?,
         timeout: Duration?,
         prepare: (inout SpawnRequest) -> Void = { _ in },
         done: @escaping (NodeCommand.Result) -> Void
     ) -> NodeCommand {
         var environment = CurrentProcess.environment().merging(variables) { _, own in own }
         // By the marker the daemon ends what a command leaves behind, also after this process was killed.
-        environment[ProcessMarker.variable] = layout.commandMarker(of: "client")
+        environment[ProcessMarker.variable] = layout.commandMarker(of: .client)
         var request = SpawnRequest(
             command: command[0],
             arguments: Array(command.dropFirst()),

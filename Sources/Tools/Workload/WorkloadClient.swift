@@ -30,7 +30,7 @@ package final class WorkloadClient {
     /// All nodes that this life has had.
     private(set) var nodes: [NodeSettings]
     /// The numbers of those that have joined and not left.
-    package private(set) var members: [Int]
+    package private(set) var members: [NodeName]
     /// The plan with the roles of the nodes that have joined.
     private var cluster: ClusterPlan
     let layout: Layout
@@ -49,11 +49,11 @@ package final class WorkloadClient {
     /// not intercept the command's `open` system calls.
     package var openObserver: ((String) -> Void)?
     /// Finds the token of a node, by the node's name. It is called once for each node.
-    package var findToken: (String) throws(Failure) -> String? = { _ in nil }
-    private var tokens: [String: String?] = [:]
+    package var findToken: (NodeName) throws(Failure) -> String? = { _ in nil }
+    private var tokens: [NodeName: String?] = [:]
     package let processes: ClientPool
     /// The latest failed request of each kind at each node, unless a later one has succeeded there.
-    private var failures: [Int: [String: Call]] = [:]
+    private var failures: [NodeName: [String: Call]] = [:]
     private var exchanges: [UInt64: Exchange] = [:]
 
     /// The copy's `enclosure` and `loopback` hold for the commands as for its nodes.
@@ -66,12 +66,12 @@ package final class WorkloadClient {
         loopback: Loopback = Loopback()
     ) {
         book = SocketBook(loopback, aliases: RecordedAliases(of: layout))
-        for node in nodes { book.apply(.added(node: node.number, ports: node.listeningPorts)) }
+        for node in nodes { book.apply(.added(node: node.name, ports: node.listeningPorts)) }
         self.enclosure = enclosure
         self.plan = plan
         cluster = plan.cluster
         self.nodes = nodes
-        members = nodes.map(\.number)
+        members = nodes.map(\.name)
         self.layout = layout
         self.transport = transport
         processes = ClientPool(maxProcesses: plan.traits.processesPerNode ?? 0, transport.loop)
@@ -95,40 +95,40 @@ package final class WorkloadClient {
     var memberSettings: [NodeSettings] { members.map(settings) }
 
     /// The members that take writes, and those that take reads.
-    package var writers: [Int] { members.filter { serves(plan.traits.rolesOfWrites, $0) } }
-    package var readers: [Int] { readers(among: members) }
+    package var writers: [NodeName] { members.filter { serves(plan.traits.rolesOfWrites, $0) } }
+    package var readers: [NodeName] { readers(among: members) }
 
-    package func readers(among nodes: some Sequence<Int>) -> [Int] {
+    package func readers(among nodes: some Sequence<NodeName>) -> [NodeName] {
         nodes.filter { serves(plan.traits.rolesOfReads, $0) }
     }
 
-    private func serves(_ roles: Set<String>?, _ node: Int) -> Bool {
+    private func serves(_ roles: Set<String>?, _ node: NodeName) -> Bool {
         RoleName.isChosen(cluster.role(of: node)?.name, by: roles)
     }
 
     /// Takes over who is in the cluster, and reads the ids that the hook `init` has printed since the last call.
     package func follow(_ roster: Roster) throws(SystemCallError) {
         // The newcomers of the previous life are gone, with their ids.
-        if roster.newcomer == nil { nodes.removeAll { $0.number > roster.size } }
+        if roster.newcomer == nil { nodes.removeAll { $0.name.number > roster.size } }
         try follow(members: roster.present, roles: roster.cast.ofNode)
         members = roster.members
     }
 
     /// Forgets the id of a node whose number a newcomer has taken.
-    package func renew(_ number: Int) throws(SystemCallError) {
-        for index in nodes.indices where nodes[index].number == number { nodes[index] = cluster.node(number) }
-        processes.end(of: number)
+    package func renew(_ name: NodeName) throws(SystemCallError) {
+        for index in nodes.indices where nodes[index].name == name { nodes[index] = cluster.node(name) }
+        processes.end(of: name)
         try follow(members: members)
     }
 
     /// Takes over the nodes that a cluster has, with their ids.
-    package func follow(members: [Int], roles: [Int: NodeRole] = [:]) throws(SystemCallError) {
+    package func follow(members: [NodeName], roles: [NodeName: NodeRole] = [:]) throws(SystemCallError) {
         cluster.rolesOfNodes.merge(roles) { _, new in new }
         self.members = members
-        for node in Set(members).subtracting(nodes.map(\.number)).sorted().map(cluster.node) {
+        for node in Set(members).subtracting(nodes.map(\.name)).sorted().map(cluster.node) {
             nodes.append(node)
             try loopback.reserve(node.listeningPorts)
-            book.apply(.added(node: node.number, ports: node.listeningPorts))
+            book.apply(.added(node: node.name, ports: node.listeningPorts))
         }
         for (index, node) in nodes.enumerated() where node.awaitsID {
             if let found = try InitRecord(in: layout.nodePath(node.name)).read() { nodes[index].id = .known(found.id) }
@@ -139,7 +139,7 @@ package final class WorkloadClient {
     package func ask(
         _ operation: ClientOperation,
         key: String,
-        at node: Int,
+        at node: NodeName,
         in manner: ClientManner = ClientManner(),
         done: @escaping (NodeAnswer) -> Void
     ) {
@@ -167,14 +167,14 @@ package final class WorkloadClient {
     package func call(
         _ operation: ClientOperation,
         key: String,
-        trying order: [Int],
+        trying order: [NodeName],
         since origin: Instant,
         in manner: ClientManner = ClientManner(),
         done: @escaping (Call) -> Void
     ) {
         let began = MonotonicClock.now() - origin
         let sent = plan.dialect.operation(sentFor: operation, key: key)
-        func attempt(_ order: [Int], refusal: (node: Int, answer: NodeAnswer)?) {
+        func attempt(_ order: [NodeName], refusal: (node: NodeName, answer: NodeAnswer)?) {
             let (node, rest) = (order[0], order.filter { $0 != order[0] })
             ask(operation, key: key, at: node, in: manner) { [unowned self] answer in
                 note(answer, to: sent, key: key, at: node)
@@ -183,16 +183,16 @@ package final class WorkloadClient {
                 let result = isTelling ? (node, answer) : refusal ?? (node, answer)
                 if answer.outcome == .refused, !rest.isEmpty { return attempt(rest, refusal: result) }
                 let time = began...MonotonicClock.now() - origin
-                done(Call(sent, key: key, node: NodeName.name(of: result.0), time: time, result.1))
+                done(Call(sent, key: key, node: result.0.text, time: time, result.1))
             }
         }
         attempt(order, refusal: nil)
     }
 
-    private func note(_ answer: NodeAnswer, to operation: ClientOperation, key: String, at node: Int) {
+    private func note(_ answer: NodeAnswer, to operation: ClientOperation, key: String, at node: NodeName) {
         failures[node, default: [:]][operation.name] =
             answer.isAcknowledged
-            ? nil : Call(operation, key: key, node: NodeName.name(of: node), time: .zero ... .zero, answer)
+            ? nil : Call(operation, key: key, node: node.text, time: .zero ... .zero, answer)
     }
 
     /// Returns the latest request of this kind at each node, if it has failed.
@@ -205,8 +205,8 @@ package final class WorkloadClient {
     /// Each node gets its requests in turn, because a queue of them would outlast their timeout. It gets no more after one
     /// that has failed.
     package func callEverywhere(
-        _ requests: (_ node: Int) -> [(ClientOperation, key: String)],
-        among nodes: [Int],
+        _ requests: (_ node: NodeName) -> [(ClientOperation, key: String)],
+        among nodes: [NodeName],
         since origin: Instant,
         in manner: ClientManner = ClientManner(),
         done: @escaping ([Call]) -> Void
@@ -231,7 +231,7 @@ package final class WorkloadClient {
     /// Reads keys at every node that takes reads, or at the given ones, and returns the calls by node, then by key.
     package func readEverywhere(
         _ keys: [String],
-        among chosen: [Int]? = nil,
+        among chosen: [NodeName]? = nil,
         since origin: Instant,
         in manner: ClientManner = ClientManner(),
         done: @escaping ([Call]) -> Void
@@ -255,7 +255,7 @@ package final class WorkloadClient {
     }
 
     /// Runs one of the operator's commands in hunt.yaml.
-    package func perform(command name: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
+    package func perform(command name: String, at node: NodeName, done: @escaping (NodeAnswer) -> Void) {
         let request = NodeRequest(operation: .write(""), key: ClientRequest.key(1), node: settings(node))
         begin(done) { [self] exchange in
             DescribedDialect(write: plan.commands[name], read: nil, cas: nil).send(request, from: self, for: exchange)
@@ -264,7 +264,7 @@ package final class WorkloadClient {
 
     /// Returns the request of a call in one line, so that a user can try it by hand.
     package func text(of call: Call) -> Sentence {
-        plan.dialect.text(of: call, at: nodes.first { $0.name == call.node } ?? nodes[0])
+        plan.dialect.text(of: call, at: nodes.first { $0.name.text == call.node } ?? nodes[0])
     }
 
     /// Runs the command of `keep`. The outcome is acknowledged for exit code 0, refused for any other, and unknown without one.
@@ -300,8 +300,8 @@ package final class WorkloadClient {
         processes.replacesAfterFailure = false
     }
 
-    private func settings(_ number: Int) -> NodeSettings {
-        guard let node = nodes.first(where: { $0.number == number }) else { preconditionFailure("no node \(number)") }
+    private func settings(_ name: NodeName) -> NodeSettings {
+        guard let node = nodes.first(where: { $0.name == name }) else { preconditionFailure("no \(name)") }
         return node
     }
 

@@ -11,7 +11,7 @@ struct ClusterTests {
         let before = try cluster.names()
         try cluster.up(3)
         let status = try cluster.status()
-        #expect(status.nodes.map(\.name) == ["node-1", "node-2", "node-3"])
+        #expect(status.nodes.map(\.name.text) == ["node-1", "node-2", "node-3"])
         #expect(status.nodes.allSatisfy { $0.state == .ready && $0.peers?.count == 2 })
         #expect(status.nodes.map(\.port) == [1, 2, 3].map { cluster.basePort + $0 })
         #expect(status.mesh == MeshStatus(isFormed: true, isConverged: true, links: 3, linksExpected: 3))
@@ -78,7 +78,7 @@ struct ClusterTests {
         #expect(try cluster.status().mesh.links == 6)
         #expect(try cluster.supervisor("remove", "node-2").code == 0)
         let status = try cluster.status()
-        #expect(status.nodes.map(\.number) == [1, 3, 4])
+        #expect(status.nodes.map(\.name.number) == [1, 3, 4])
         #expect(!(try cluster.names().contains("node-2")))
         #expect(try cluster.supervisor("remove", "node-77").code != 0)
     }

@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 import TestSupport
 import Testing
 
@@ -15,7 +16,7 @@ import Testing
         (["1,", "2", "/", "3"], [["node-1", "node-2"], ["node-3"]]),
         (["3"], [["node-3"]]), (["1-3", "4-5,7"], [["node-1", "node-2", "node-3"], ["node-4", "node-5", "node-7"]]),
     ])
-    func operandsNameTheGroupsOfAPartition(_ operands: [String], _ groups: [[String]]) throws {
+    func operandsNameTheGroupsOfAPartition(_ operands: [String], _ groups: [[NodeName]]) throws {
         #expect(try Partition.groups(operands, of: .partition) == groups)
     }
 
@@ -27,7 +28,7 @@ import Testing
 
     private func status(_ count: Int) -> ClusterStatus {
         let nodes = (1...count).map {
-            NodeStatus(name: "node-\($0)", number: $0, state: .ready, port: $0, isPublic: true, directory: "")
+            NodeStatus(name: "node-\($0)", state: .ready, port: $0, isPublic: true, directory: "")
         }
         let mesh = MeshStatus(isFormed: true, isConverged: true, links: 0, linksExpected: 0)
         return ClusterStatus(name: "mesh", directory: "", supervisor: nil, mesh: mesh, nodes: nodes)
@@ -70,7 +71,7 @@ import Testing
             ]
         )
         try faults.impair(from: "node-3", to: "node-2", .none)
-        for other in ["node-1", "node-3", "node-4"] {
+        for other in [1, 3, 4] as [NodeName] {
             try faults.impair(from: other, to: "node-2", LinkImpairment(delayMilliseconds: 5))
         }
         #expect(try report(faults, "2", "all") == ["all → 2: delayed by 5 ms"])

@@ -26,7 +26,7 @@ package struct ClusterPlan: Equatable, Sendable {
     /// The entries of `roles`, in the order of the file.
     package var roles: [RolePlan] = []
     /// The roles of existing nodes, by number. This is no key: a command learns them from the running cluster.
-    package var rolesOfNodes: [Int: NodeRole] = [:]
+    package var rolesOfNodes: [NodeName: NodeRole] = [:]
     /// Nil unless the nodes speak Maelstrom's protocol.
     package var maelstrom: MaelstromPlan?
     /// Lists of the cluster's nodes, by the name that a placeholder such as `{{list.members}}` contains.
@@ -53,7 +53,7 @@ package struct ClusterPlan: Equatable, Sendable {
     package var mesh = MeshPolicy()
     package var network = NetworkPlan()
     /// Settings of single nodes, by node number.
-    package var overrides: [Int: NodeOverride] = [:]
+    package var overrides: [NodeName: NodeOverride] = [:]
     /// What is valid in the file, but may be a mistake; each with line and column.
     package var warnings: [String] = []
     /// The names of the variables that the file and its `env_file`s refer to.
@@ -73,7 +73,7 @@ package struct ClusterPlan: Equatable, Sendable {
 
     /// The number of the node that serves as the template, or nil. With `template: node-1` the user's own folder runs as
     /// node-1, and the other nodes are its clones.
-    package var original: Int? { template.isOriginal ? 1 : nil }
+    package var original: NodeName? { template.isOriginal ? .first : nil }
 
     package static func isOriginal(_ template: String) -> Bool {
         template.split(separator: "/").filter { $0 != "." } == ["node-1"] && !template.hasPrefix("/")
@@ -218,7 +218,7 @@ package struct MeshPolicy: Equatable, Sendable {
     /// The web origins, such as `https://example.org`, whose pages may connect to the nodes.
     package var allowedOrigins: [String] = []
 
-    static let usualKnownPeers = [1, 3]
+    static let usualKnownPeers = [NodeName(1), NodeName(3)]
     package static let validatorKey = "mesh.validate"
     /// The valid degrees of a partial mesh: below 3 it would fall apart.
     package static let degrees = 3...64

@@ -1,3 +1,5 @@
+import Supervision
+
 /// The addresses of a cluster with `hosts: separate`: 1,024 in a row in 127/8, of which node N has the Nth.
 package struct HostBlock: Codable, Hashable, Sendable {
     private static let size: UInt32 = 1_024
@@ -20,15 +22,15 @@ package struct HostBlock: Codable, Hashable, Sendable {
         base = Self.range.lowerBound + UInt32(number % count) * Self.size
     }
 
-    package func address(of node: Int) -> UInt32 { base + UInt32(node) }
+    package func address(of node: NodeName) -> UInt32 { base + UInt32(node.number) }
 
     /// Returns the number of the node that would have this address; nil for an address outside the block.
-    package func node(at address: UInt32) -> Int? {
-        address > base && address - base < Self.size ? Int(address - base) : nil
+    package func node(at address: UInt32) -> NodeName? {
+        address > base && address - base < Self.size ? NodeName(Int(address - base)) : nil
     }
 
     /// Returns a node's address as text, such as `127.77.4.1`.
-    package func host(of node: Int) -> String {
+    package func host(of node: NodeName) -> String {
         [24, 16, 8, 0].map { String(address(of: node) >> $0 & 0xFF) }.joined(separator: ".")
     }
 }

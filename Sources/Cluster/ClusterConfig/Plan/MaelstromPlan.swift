@@ -1,3 +1,5 @@
+import Supervision
+
 /// The key `maelstrom`: the nodes speak Maelstrom's protocol on standard input and output, instead of using sockets.
 package struct MaelstromPlan: Equatable, Sendable {
     /// The requests that the nodes understand.
@@ -45,5 +47,5 @@ package struct MaelstromPlan: Equatable, Sendable {
     }
 
     /// Returns a node's id in the protocol, such as `n0` for node-1.
-    package func id(of node: Int) -> String { "n\(node - 1 + firstID)" }
+    package func id(of node: NodeName) -> String { "n\(node.number - 1 + firstID)" }
 }

@@ -11,12 +11,12 @@ package struct NetworkPlan: Equatable, Sendable {
 
     package init() {}
 
-    func place(of number: Int, _ override: NodeOverride) -> NetworkPlace {
+    func place(of node: NodeName, _ override: NodeOverride) -> NetworkPlace {
         var place = NetworkPlace()
         place.isPublic = override.isPublic != false
         place.nat = override.nat
         place.natTimeout = natTimeout
-        place.region = override.region ?? (regions.isEmpty ? nil : regions[(number - 1) % regions.count])
+        place.region = override.region ?? (regions.isEmpty ? nil : regions[(node.number - 1) % regions.count])
         place.uplinkBytesPerSecond = override.uplinkBytesPerSecond ?? uplinkBytesPerSecond
         place.downlinkBytesPerSecond = override.downlinkBytesPerSecond ?? downlinkBytesPerSecond
         place.jitter = jitter
@@ -29,6 +29,6 @@ extension ClusterPlan {
 
     /// Whether any node, existing or not, has a NAT, a region, a limited line or jitter.
     package var hasNetwork: Bool {
-        hasNAT || (overrides.values + allRoles.map(\.network)).contains { network.place(of: 1, $0).delaysMessages }
+        hasNAT || (overrides.values + allRoles.map(\.network)).contains { network.place(of: .first, $0).delaysMessages }
     }
 }

@@ -76,9 +76,9 @@ package struct NodeSettings: Equatable, Sendable {
         }
     }
 
-    package var number: Int
-    /// `node-3`, also the name of the node's folder.
-    package var name: String
+    package var name: NodeName
+    /// What an export calls the node instead, such as `web-1`.
+    package var exportedName: String?
     /// Nil in a cluster without `roles`.
     package var role: NodeRole?
     /// The roles whose nodes start before this one, and stop after it.
@@ -140,16 +140,18 @@ package struct NodeSettings: Equatable, Sendable {
     package var runsUsersCode: Bool { !isBuiltIn || mesh.validator != nil }
     /// Whether other nodes may start with this one as a known peer. A possible client is one only if the user says so.
     package var canBeKnownPeer: Bool {
-        let isChosen = mesh.knownPeers != MeshPolicy.usualKnownPeers && mesh.knownPeers.contains(number)
+        let isChosen = mesh.knownPeers != MeshPolicy.usualKnownPeers && mesh.knownPeers.contains(name)
         return place.canBeDialled && !isJob && (!isBesideMesh || isChosen)
     }
     package var environment: [String: String] { worker.environment }
     package var isPublic: Bool { place.isPublic }
     package var awaitsID: Bool { id == .awaited }
     /// `node-2 (web)`, or only the name in a cluster without roles.
-    package var nameWithRole: String { name + (role.map { " (\($0.name))" } ?? "") }
+    package var nameWithRole: String { name.text + (role.map { " (\($0.name))" } ?? "") }
     /// The working directory of its processes; absolute, or relative to the cluster's directory.
-    package var workingDirectory: String { worker.directory.map(filledAlone) ?? name }
+    package var workingDirectory: String { worker.directory.map(filledAlone) ?? folderName }
+    /// The value of `{{name}}`.
+    package var folderName: String { exportedName ?? name.text }
     /// The host name that cluster.yaml gives to the node.
     package var configuredHostName: String? { worker.hostName.map(filledAlone) }
 
@@ -175,38 +177,39 @@ extension ClusterPlan {
     /// The node numbers of this cluster: 1 to 1000, as long as there are ports.
     package var nodeNumbers: ClosedRange<Int> { NodeName.numbers(basePort: basePort, named: derivedPortCount) }
 
+    /// The nodes that cluster.yaml asks for.
+    package var nodeNames: [NodeName] { NodeName.upTo(nodes) }
+
     /// The most named ports of a node that follow from `base_port`.
     var derivedPortCount: Int { allRoles.map(\.worker.derivedPortCount).max() ?? 0 }
 
     /// The addresses of the nodes; nil if they share those of the machine.
     package var separateHosts: HostBlock? { hosts == .separate ? hostBlock : nil }
 
-    /// - Parameter number: one of ``nodeNumbers``.
-    package func node(_ number: Int) -> NodeSettings { node(number, as: role(of: number)) }
+    /// - Parameter name: has one of ``nodeNumbers``.
+    package func node(_ name: NodeName) -> NodeSettings { node(name, as: role(of: name)) }
 
     /// - Parameters:
     ///   - role: the node's role. If cluster.yaml does not have it, the node gets the keys outside of `roles`.
     ///   - isPrivate: whether the node was added with `--private`.
     ///   - earlier: the port that the node still has, whatever cluster.yaml says.
-    package func node(_ number: Int, as role: NodeRole?, isPrivate: Bool = false, port earlier: Int? = nil)
+    package func node(_ name: NodeName, as role: NodeRole?, isPrivate: Bool = false, port earlier: Int? = nil)
         -> NodeSettings
     {
         let kind = roles.first { $0.name == role?.name } ?? unnamedRole
-        let override = overrides[number]?.completed(by: kind.network) ?? kind.network
-        let host = separateHosts?.host(of: number) ?? NodeSettings.sharedHost
-        let usualPort = kind.worker.port ?? basePort + number
-        let ownPort = override.port ?? kind.worker.portByIndex?[role?.index ?? number]
+        let override = overrides[name]?.completed(by: kind.network) ?? kind.network
+        let host = separateHosts?.host(of: name) ?? NodeSettings.sharedHost
+        let usualPort = kind.worker.port ?? basePort + name.number
+        let ownPort = override.port ?? kind.worker.portByIndex?[role?.index ?? name.number]
         let port = earlier ?? ownPort ?? usualPort
         let usesWebSocket = override.usesWebSocket != false
-        var place = network.place(of: number, override)
+        var place = network.place(of: name, override)
         if isPrivate { place.isPublic = false }
         var own = kind.worker
         own.command = override.command ?? own.command
         own.environment.merge(override.environment) { _, overriding in overriding }
-        let name = NodeName.name(of: number)
         let section = kind.name.flatMap { kind.worker.command == worker.command ? nil : "roles.\($0)" } ?? "worker"
         return NodeSettings(
-            number: number,
             name: name,
             role: role,
             prerequisites: kind.prerequisites,
@@ -241,14 +244,14 @@ extension ClusterPlan {
     }
 
     /// Returns the port that cluster.yaml gives to this node alone, in its override or by its index.
-    package func ownPort(of number: Int) -> Int? {
-        overrides[number]?.port ?? role(of: number).flatMap { role(named: $0.name)?.worker.portByIndex?[$0.index] }
+    package func ownPort(of name: NodeName) -> Int? {
+        overrides[name]?.port ?? role(of: name).flatMap { role(named: $0.name)?.worker.portByIndex?[$0.index] }
     }
 
-    /// Returns the number of the node with this ``ownPort(of:)``; nil if there is none.
-    package func number(withOwnPort port: Int) -> Int? {
-        let numbers = roles.contains { $0.worker.portByIndex != nil } ? Array(1...nodes) : []
-        return (numbers + overrides.keys).filter { ownPort(of: $0) == port }.min()
+    /// Returns the node with this ``ownPort(of:)``; nil if there is none.
+    package func name(withOwnPort port: Int) -> NodeName? {
+        let names = roles.contains { $0.worker.portByIndex != nil } ? NodeName.upTo(nodes) : []
+        return (names + overrides.keys).filter { ownPort(of: $0) == port }.min()
     }
 
     /// Returns an error message if the port in a node's override has another use; otherwise nil.
@@ -260,7 +263,7 @@ extension ClusterPlan {
         }
         guard hosts == .shared else { return nil }
         if node.port == pagePort { return "\(setting), the port of the web page; choose another, or set ui.port" }
-        let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
+        let other = nodes().first { $0.name != node.name && $0.listeningPorts.contains(node.port) }
         guard let other else { return nil }
         if let leftover = [node, other].first(where: { !hasRole(of: $0) }), let role = leftover.role {
             return "the port \(node.port) is still taken by the node of the role `\(role.name)`. "
@@ -322,27 +325,27 @@ extension ClusterPlan {
     /// These are the configured known peers that exist. If that leaves none but the node itself, it would never find the
     /// others, so the two lowest other nodes are added.
     ///
-    /// - Parameter existing: the numbers of all nodes except those that were made private with `add --private`.
-    package func knownPeers(of number: Int, existing: some Sequence<Int>) -> [String] {
-        knownNumbers(of: number, existing: existing).map { node($0).address }
+    /// - Parameter existing: all nodes except those that were made private with `add --private`.
+    package func knownPeers(of name: NodeName, existing: some Sequence<NodeName>) -> [String] {
+        knownNodes(of: name, existing: existing).map { node($0).address }
     }
 
-    /// Returns the numbers of the nodes that a node knows when it starts.
-    package func knownNumbers(of number: Int, existing: some Sequence<Int>) -> [Int] {
+    /// Returns the nodes that a node knows when it starts.
+    package func knownNodes(of name: NodeName, existing: some Sequence<NodeName>) -> [NodeName] {
         let reachable = existing.filter {
             roles.isEmpty ? overrides[$0]?.canBeDialled ?? true : node($0).canBeKnownPeer
         }
-        return mesh.knownNumbers(of: number, reachable: reachable)
+        return mesh.knownNodes(of: name, reachable: reachable)
     }
 }
 
 extension MeshPolicy {
     private static let substitutePeers = 2
 
-    package func knownNumbers(of number: Int, reachable: [Int]) -> [Int] {
+    package func knownNodes(of name: NodeName, reachable: [NodeName]) -> [NodeName] {
         var known = knownPeers.filter(reachable.contains)
-        if known.allSatisfy({ $0 == number }) {
-            known += Set(reachable).subtracting([number]).sorted().prefix(Self.substitutePeers)
+        if known.allSatisfy({ $0 == name }) {
+            known += Set(reachable).subtracting([name]).sorted().prefix(Self.substitutePeers)
         }
         return known
     }

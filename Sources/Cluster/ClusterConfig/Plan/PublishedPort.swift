@@ -28,11 +28,11 @@ extension NodeSettings {
     /// The node's published ports, by the machine's port that leads to each.
     package var published: [Int: Int] {
         worker.publish.reduce(into: [:]) { ports, entry in
-            ports[entry.outer[role?.index ?? number]] =
+            ports[entry.outer[role?.index ?? name.number]] =
                 switch entry.target {
                 // On a shared host, a port cannot lead to its own number.
                 case nil: host == Self.sharedHost ? port : entry.outer.first
-                case .byIndex(let inner): inner[role?.index ?? number]
+                case .byIndex(let inner): inner[role?.index ?? name.number]
                 case .number(let inner): inner
                 case .main: port
                 case .named(let name): namedPorts.first { $0.name == name }?.port

@@ -122,10 +122,10 @@ extension ClusterPlan {
 
     /// Returns a node's role. ``rolesOfNodes`` has the roles of existing nodes. Other nodes fill the roles in the order of
     /// cluster.yaml, and any extra node joins the largest role.
-    package func role(of number: Int) -> NodeRole? {
+    package func role(of name: NodeName) -> NodeRole? {
         guard !roles.isEmpty else { return nil }
-        if let known = rolesOfNodes[number] { return known }
-        var index = number
+        if let known = rolesOfNodes[name] { return known }
+        var index = name.number
         for role in roles {
             if index <= role.nodes { return role.name.map { NodeRole($0, index: index) } }
             index -= role.nodes

@@ -86,7 +86,7 @@ extension ClusterPlan {
         var defaults = ClusterPlan()
         defaults.maelstrom = MaelstromPlan(.echo)
         defaults.lists["a"] = NodeList()
-        defaults.overrides[1] = NodeOverride()
+        defaults.overrides[.first] = NodeOverride()
         return schema.document(title: "cluster.yaml", defaults: defaults.json)
     }
 
@@ -112,7 +112,7 @@ extension ClusterPlan {
     /// Returns the first node of a role, or the one that `add` would make if it has none.
     package func sample(of role: RolePlan) -> NodeSettings {
         let before = roles.prefix { $0.name != role.name }.reduce(0) { $0 + $1.nodes }
-        return node((role.nodes == 0 ? nodes : before) + 1, as: role.name.map { NodeRole($0, index: 1) })
+        return node(NodeName((role.nodes == 0 ? nodes : before) + 1), as: role.name.map { NodeRole($0, index: 1) })
     }
 
     private static let keys: ConfigKeys = [
@@ -268,10 +268,10 @@ extension ClusterPlan {
     }
 
     private func checkOwnPorts(_ file: ConfigSection) {
-        for own in Set(overrides.keys).union(1...nodes).sorted().filter({ ownPort(of: $0) != nil }).map(node) {
-            guard let message = portClash(of: own, among: (1...nodes).map(node)) else { continue }
+        for own in Set(overrides.keys).union(nodeNames).sorted().filter({ ownPort(of: $0) != nil }).map(node) {
+            guard let message = portClash(of: own, among: nodeNames.map(node)) else { continue }
             let written =
-                file.node("overrides")?[own.name]?["port"] ?? file.node("roles")?[own.role?.name ?? ""]?["port"]
+                file.node("overrides")?[own.name.text]?["port"] ?? file.node("roles")?[own.role?.name ?? ""]?["port"]
             file.problems.report(message, at: written?.position ?? file.position)
         }
     }
@@ -317,7 +317,8 @@ extension ClusterPlan {
 
     private func checkBuildHook(_ file: ConfigSection) {
         // Braces that are no placeholder stay as they are, as in `go list -f {{.Dir}}`.
-        guard let command = hooks.build, (try? node(1).values(among: [node(1)]).fill(command)) != command else {
+        guard let command = hooks.build, (try? node(.first).values(among: [node(.first)]).fill(command)) != command
+        else {
             return
         }
         file.problems.report(
@@ -330,11 +331,11 @@ extension ClusterPlan {
     /// Reports known peers that are private and so cannot be dialled. Those of the default list are skipped silently.
     private func checkKnownPeers(_ file: ConfigSection) {
         guard let list = file.node("mesh")?["known_peers"], list.items != nil else { return }
-        for number in mesh.knownPeers where overrides[number]?.canBeDialled == false {
-            let override = "overrides.\(NodeName.name(of: number))"
-            let effect = overrides[number]?.nat == nil ? "makes it private" : "puts it behind a NAT"
+        for name in mesh.knownPeers where overrides[name]?.canBeDialled == false {
+            let override = "overrides.\(name)"
+            let effect = overrides[name]?.nat == nil ? "makes it private" : "puts it behind a NAT"
             file.problems.report(
-                "mesh.known_peers names \(number), but \(override) \(effect); expected a public node",
+                "mesh.known_peers names \(name.number), but \(override) \(effect); expected a public node",
                 at: list.position
             )
         }
@@ -390,9 +391,9 @@ extension ConfigSection {
         let nodes = NodeName.numbers(basePort: basePort, named: named)
         let (first, last) = (basePort + 1, basePort + named * NamedPort.distance + nodes.upperBound)
         if (first...last).contains(port) {
-            let number = (port - first) % NamedPort.distance + 1
+            let name = NodeName((port - first) % NamedPort.distance + 1)
             problems.report(
-                "ui.port is \(port), the port of \(NodeName.name(of: number)); "
+                "ui.port is \(port), the port of \(name); "
                     + "expected a port outside \(first) to \(last), which are reserved for nodes",
                 at: position(of: "port")
             )
@@ -431,7 +432,8 @@ extension MeshPolicy {
         self.init()
         let section = file.section("mesh", keys: Self.keys)
         let number = ConfigValueKind.integer(NodeName.numbers(basePort: basePort))
-        knownPeers = section.list("known_peers", of: number, example: "[1, 3]", default: knownPeers)
+        let numbers = section.list("known_peers", of: number, example: "[1, 3]", default: knownPeers.map(\.number))
+        knownPeers = numbers.map { NodeName($0) }
         topology = section.value("topology", as: .oneOf, default: topology)
         degree = section.value("degree", as: .integer(Self.degrees), default: degree)
         durability = section.value("durability", as: .oneOf, default: durability)

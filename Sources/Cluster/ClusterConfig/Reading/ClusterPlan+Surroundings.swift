@@ -33,7 +33,7 @@ extension ClusterPlan {
         guard let directory = node.worker.directory, directory != "{{name}}" else { return nil }
         if node.isBuiltIn { return "cannot be set for the built-in node, which keeps its pool in its own folder" }
         let first = String(directory.split(separator: "/").first { $0 != "." } ?? "")
-        guard !directory.hasPrefix("/"), first == ".supervisor" || NodeName.number(ofName: first) != nil else {
+        guard !directory.hasPrefix("/"), first == ".supervisor" || NodeName(text: first) != nil else {
             return nil
         }
         return

@@ -51,7 +51,7 @@ extension ClusterPlan {
             let message = "regions, uplinks, jitter and NAT do not work with `wire: off`; delete that line"
             file.problems.report(message, at: file.position(of: "wire"))
         }
-        let unplaced = network.regions.isEmpty ? (1...nodes).first { node($0).place.region == nil } : nil
+        let unplaced = network.regions.isEmpty ? nodeNames.first { node($0).place.region == nil } : nil
         let entries = ["roles", "overrides"].flatMap { key in (file.node(key)?.entries ?? []).map { (key, $0) } }
         for (section, entry) in entries {
             if hosts == .shared, let nat = entry.value["nat"] {
@@ -61,7 +61,7 @@ extension ClusterPlan {
             }
             if let unplaced, let region = entry.value["region"] {
                 let message =
-                    "node-\(unplaced) has no region, so its network delay to `\(entry.key)` is unknown. "
+                    "\(unplaced) has no region, so its network delay to `\(entry.key)` is unknown. "
                     + "To set a default region, add a line such as `network: {regions: [frankfurt]}`"
                 file.problems.warn(message, at: region.position)
             }

@@ -6,7 +6,7 @@ struct PlaceholderCheck {
     let plan: ClusterPlan
     let problems: ConfigProblems
     /// The nodes whose values fill the placeholders. They are created only if the file has a placeholder.
-    private lazy var nodes = (1...max(1, min(plan.nodes, plan.nodeNumbers.upperBound))).map(plan.node)
+    private lazy var nodes = NodeName.upTo(max(1, min(plan.nodes, plan.nodeNumbers.upperBound))).map(plan.node)
 
     init(_ plan: ClusterPlan, _ problems: ConfigProblems) {
         self.plan = plan
@@ -15,11 +15,11 @@ struct PlaceholderCheck {
 
     mutating func check(_ file: ConfigSection) {
         for role in plan.allRoles { check(role, in: file) }
-        check(file.node("hooks")?["ready"], of: plan.node(1), isStrict: true)
-        check(file.node("mesh")?["validate"], of: plan.node(1), isStrict: true)
-        check(file.node("hooks")?["setup"], in: .cluster, of: plan.node(1), isStrict: true)
+        check(file.node("hooks")?["ready"], of: plan.node(.first), isStrict: true)
+        check(file.node("mesh")?["validate"], of: plan.node(.first), isStrict: true)
+        check(file.node("hooks")?["setup"], in: .cluster, of: plan.node(.first), isStrict: true)
         for entry in file.node("overrides")?.entries ?? [] {
-            guard let node = NodeName.number(ofName: entry.key).map(plan.node) else { continue }
+            guard let node = NodeName(text: entry.key).map(plan.node) else { continue }
             check(entry.value["env"], in: .variable, of: node)
             check(entry.value["command"], of: node)
         }

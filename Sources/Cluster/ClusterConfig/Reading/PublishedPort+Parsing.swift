@@ -58,7 +58,7 @@ extension ClusterPlan {
             let message = "publish does not work with `wire: off`; delete that line"
             file.problems.report(message, at: file.position(of: "wire"))
         }
-        let all = (1...nodes).map(node)
+        let all = nodeNames.map(node)
         if let wanted = pagePort, file.node("ui")?["port"] == nil {
             pagePort = (1...wanted).last { port in all.allSatisfy { $0.published[port] == nil } }
         }

@@ -34,7 +34,7 @@ struct RoleHostCheck {
             )
             guard let host = parts.first.map(String.init),
                 isHost || authority != nil || parts.count == 2 && (Int(parts[1]) != nil || parts[1].hasPrefix("{{")),
-                (1...plan.nodes).contains(where: { plan.role(of: $0)?.hostNames.contains(host) == true })
+                plan.nodeNames.contains(where: { plan.role(of: $0)?.hostNames.contains(host) == true })
             else { continue }
             files.problems.warn(
                 "\(subject) seems to use `\(host)` as a host name, but \(RoleName.adviceOnSharedHosts)",

@@ -55,7 +55,7 @@ struct ScriptCheck {
     private var namesInDotEnvFiles: [Substring] {
         let name = NodeTemplate.settingsFile
         let ofTemplates = plan.templates.compactMap(\.folder).flatMap { ["\($0)/\(name)", "\($0)/\(name).template"] }
-        let ofNodes = (1...max(plan.nodes, 1)).map { "\(NodeName.name(of: $0))/\(name)" }
+        let ofNodes = NodeName.upTo(max(plan.nodes, 1)).map { "\($0)/\(name)" }
         // Most of these files do not exist.
         return (ofTemplates + ofNodes).compactMap { try? read($0).get() }.flatMap {
             DotEnv($0).values.keys.map { $0[...] }

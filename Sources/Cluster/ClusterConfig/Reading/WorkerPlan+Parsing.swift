@@ -116,15 +116,15 @@ extension NodeList {
 
 extension NodeOverride {
     /// Returns the overrides by node number.
-    static func all(in file: ConfigSection, basePort: Int, hasRoles: Bool) -> [Int: NodeOverride] {
+    static func all(in file: ConfigSection, basePort: Int, hasRoles: Bool) -> [NodeName: NodeOverride] {
         guard let entries = file.mapping("overrides", keys: "node-[1-9][0-9]*", example: "node-4: {public: false}")
         else { return [:] }
         let numbers = NodeName.numbers(basePort: basePort)
-        var overrides: [Int: NodeOverride] = [:]
+        var overrides: [NodeName: NodeOverride] = [:]
         for entry in entries {
             let override = NodeOverride(entry, hasRoles: hasRoles, file.problems)
-            if let number = NodeName.number(ofName: entry.key), numbers.contains(number) {
-                overrides[number] = override
+            if let name = NodeName(text: entry.key), numbers.contains(name.number) {
+                overrides[name] = override
             } else {
                 let found = "unknown node '\(entry.key.abridged)' in overrides"
                 file.problems.report("\(found); expected node-1 to node-\(numbers.upperBound)", at: entry.keyPosition)

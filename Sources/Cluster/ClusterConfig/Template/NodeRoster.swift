@@ -23,22 +23,22 @@ package struct NodeRoster: Equatable, Sendable {
         }
         text = runs.map { run in
             let first = nodes[run.lowerBound]
-            var entry = "\(first.number)" + (run.count > 1 ? "-\(nodes[run.upperBound].number)" : "")
+            var entry = "\(first.name.number)" + (run.count > 1 ? "-\(nodes[run.upperBound].name.number)" : "")
             if first.isPrivateByRequest { entry += "p" }
-            if let role = first.role { entry += "@\(role.name):\(first.number - role.index)" }
+            if let role = first.role { entry += "@\(role.name):\(first.name.number - role.index)" }
             return first.knownID.map { "\(entry)=\($0)" } ?? entry
         }
         .joined(separator: "\t")
     }
 
-    package var numbers: [Int] { runs.flatMap(\.numbers) }
+    package var names: [NodeName] { runs.flatMap(\.numbers).map { NodeName($0) } }
 
     /// Returns the settings that a plan gives these nodes.
     package func nodes(in plan: ClusterPlan) -> [NodeSettings] {
         runs.flatMap { run in
             run.numbers.map { number in
                 let role = run.role.map { NodeRole($0.name, index: number - $0.offset) }
-                var node = plan.node(number, as: role, isPrivate: run.isPrivate)
+                var node = plan.node(NodeName(number), as: role, isPrivate: run.isPrivate)
                 if let id = run.id { node.id = .known(id) }
                 return node
             }
@@ -59,7 +59,7 @@ package struct NodeRoster: Equatable, Sendable {
             let head = (parts.first ?? "").split { $0 == "@" || $0 == ":" }
             let isPrivate = head.first?.last == "p"
             let ends = (head.first ?? "").dropLast(isPrivate ? 1 : 0).split(separator: "-")
-                .compactMap { NodeName.number(in: String($0)) }
+                .compactMap { NodeName(typed: String($0))?.number }
             guard let first = ends.min(), let last = ends.max() else { return nil }
             let offset = head.count == 3 ? Int(head[2]).flatMap { $0.magnitude < ConfigLimits.nodes ? $0 : nil } : nil
             return Run(
@@ -77,7 +77,7 @@ extension NodeSettings {
 
     /// Returns whether this node and the previous one fit into one range of the roster, such as `1-3`.
     fileprivate func continues(_ previous: NodeSettings) -> Bool {
-        number == previous.number + 1 && isPrivateByRequest == previous.isPrivateByRequest
+        name.number == previous.name.number + 1 && isPrivateByRequest == previous.isPrivateByRequest
             && role == previous.role.map { NodeRole($0.name, index: $0.index + 1) } && knownID == previous.knownID
     }
 }

@@ -1,3 +1,5 @@
+import Supervision
+
 /// The values of the placeholders in the texts of one node.
 ///
 /// | placeholder | becomes |
@@ -31,7 +33,7 @@ package struct TemplateValues: Equatable, Sendable {
     /// All nodes of the cluster, by number.
     package let nodes: [NodeSettings]
     /// The numbers of the nodes that `node` knows when it starts.
-    fileprivate let known: [Int]
+    fileprivate let known: [NodeName]
     private var lists: [String: NodeList] { node.lists }
     fileprivate var place = Place.anywhere
     /// Whether the text is run as code, so that an id in it must be harmless.
@@ -126,7 +128,7 @@ package struct TemplateValues: Equatable, Sendable {
         }
         if let number = try number(placeholder) { return String(number) }
         switch placeholder {
-        case "name": return node.name
+        case "name": return node.folderName
         case "host": return node.host
         case "role": if let role = node.role { return role.name }
         case "id":
@@ -165,7 +167,7 @@ package struct TemplateValues: Equatable, Sendable {
 
     private func number(named name: String) throws(TemplateError) -> Int? {
         if name == "port" { return node.port }
-        if name == "number" { return node.number }
+        if name == "number" { return node.name.number }
         if name == "index" { return node.role?.index }
         guard name.hasPrefix("port.") else { return nil }
         if let named = node.namedPorts.first(where: { "port.\($0.name)" == name }) { return named.port }
@@ -184,7 +186,7 @@ package struct TemplateValues: Equatable, Sendable {
 
     // MARK: Lists and variables
 
-    private var knownNodes: [NodeSettings] { known.compactMap { number in nodes.first { $0.number == number } } }
+    private var knownNodes: [NodeSettings] { known.compactMap { name in nodes.first { $0.name == name } } }
 
     private func list(_ name: String) throws(TemplateError) -> String {
         guard let list = lists[name] else {
@@ -196,13 +198,13 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// Returns the text of each node in a list.
     private func parts(of list: NodeList) throws(TemplateError) -> [String] {
-        let own = place == .cluster ? nil : node.number
+        let own = place == .cluster ? nil : node.name
         let members =
             switch list.members {
             case .all: nodes
-            case .others: nodes.filter { $0.number != own }
-            case .known: knownNodes.filter { $0.number != own }
-            case .earlier: nodes.filter { $0.number < own ?? .max }
+            case .others: nodes.filter { $0.name != own }
+            case .known: knownNodes.filter { $0.name != own }
+            case .earlier: nodes.filter { member in own.map { member.name < $0 } ?? true }
             }
         // The list skips members that lack one of its ports. That happens while nodes run with different files.
         let ports =
@@ -297,8 +299,8 @@ extension NodeSettings {
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
     package func values(among nodes: [NodeSettings]) -> TemplateValues {
-        let reachable = nodes.indices.compactMap { nodes[$0].canBeKnownPeer ? nodes[$0].number : nil }
-        return TemplateValues(node: self, nodes: nodes, known: mesh.knownNumbers(of: number, reachable: reachable))
+        let reachable = nodes.indices.compactMap { nodes[$0].canBeKnownPeer ? nodes[$0].name : nil }
+        return TemplateValues(node: self, nodes: nodes, known: mesh.knownNodes(of: name, reachable: reachable))
     }
 }
 

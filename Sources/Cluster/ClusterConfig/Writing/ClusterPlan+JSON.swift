@@ -28,7 +28,7 @@ extension ClusterPlan {
                 "max_size": .string(ByteSizeFormat.text(logs.maxSizeBytes)), "keep": .number(JSONNumber(logs.keep)),
             ],
             "mesh": mesh.json,
-            "overrides": .members(overrides.sorted(on: \.key).map { (NodeName.name(of: $0), .object($1.members)) }),
+            "overrides": .members(overrides.sorted(on: \.key).map { ($0.text, .object($1.members)) }),
         ]
         if !roles.isEmpty {
             members["nodes"] = nil
@@ -169,7 +169,8 @@ extension HealthPolicy {
 extension MeshPolicy {
     fileprivate var json: JSONValue {
         var members: JSONObject = [
-            "known_peers": .array(knownPeers.map { .number(JSONNumber($0)) }), "topology": .string(topology.rawValue),
+            "known_peers": .array(knownPeers.map { .number(JSONNumber($0.number)) }),
+            "topology": .string(topology.rawValue),
             "degree": .number(JSONNumber(degree)), "durability": .string(durability.rawValue),
             "allowed_origins": .strings(allowedOrigins), "links": .string(links.rawValue),
             "start": .string(start.rawValue),

@@ -14,18 +14,18 @@ package struct BinEntry: Equatable, Sendable {
     /// A file or a folder in an entry. Its name there says where it belongs.
     package enum Item: Equatable, Sendable {
         /// `node-3`.
-        case folder(ofNode: String)
+        case folder(ofNode: NodeName)
         /// `node-3.transactions.json`.
-        case pool(ofNode: String)
+        case pool(ofNode: NodeName)
         /// A pool that was saved in `.supervisor`, under a name such as `node-3.before-loop.json`.
         case savedPool(name: String)
 
         private static let poolSuffix = ".transactions.json"
 
         fileprivate init?(name: String) {
-            let node = String(name.prefix { $0 != "." })
-            guard NodeName.number(ofName: node) != nil, name == node || name.hasSuffix(".json") else { return nil }
-            switch name.dropFirst(node.count) {
+            guard let node = NodeName(text: name.prefix { $0 != "." }), name == node.text || name.hasSuffix(".json")
+            else { return nil }
+            switch name.dropFirst(node.text.count) {
             case "": self = .folder(ofNode: node)
             case Self.poolSuffix: self = .pool(ofNode: node)
             default: self = .savedPool(name: name)
@@ -34,8 +34,8 @@ package struct BinEntry: Equatable, Sendable {
 
         package var name: String {
             switch self {
-            case .folder(let node): node
-            case .pool(let node): node + Self.poolSuffix
+            case .folder(let node): node.text
+            case .pool(let node): node.text + Self.poolSuffix
             case .savedPool(let name): name
             }
         }
@@ -104,7 +104,7 @@ extension [BinEntry.Item] {
     /// Returns a phrase such as `db and web, and 2 files of transactions`.
     ///
     /// - Parameter nodes: the nodes whose folders are among the items.
-    package func text(naming nodes: [String]) -> Sentence {
+    package func text(naming nodes: [NodeName]) -> Sentence {
         let pools = count { if case .folder = $0 { false } else { true } }
         let files: Sentence = "\(ReadableText.count(pools, "file")) of transactions"
         if nodes.isEmpty { return files }

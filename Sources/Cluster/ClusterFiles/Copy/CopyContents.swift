@@ -118,7 +118,7 @@ package struct CopyContents: Sendable {
     package var linkedData: [String] { linked.filter { !UserData.isLibrary($0) } }
 
     /// Returns a copied file that a node of the user's own cluster has open for writing, and that node.
-    package func fileInUse() -> (path: String, node: String)? {
+    package func fileInUse() -> (path: String, node: NodeName)? {
         for (name, pid) in originals.isEmpty ? [] : runningNodes {
             let copied = dataWritten(by: pid).filter {
                 originals.contains(where: $0.isWithin) && !layout.isInNodeFolder($0) && !NameHint.isLog($0)
@@ -129,7 +129,7 @@ package struct CopyContents: Sendable {
     }
 
     /// The nodes of the user's own cluster that have a process.
-    package var runningNodes: [(name: String, pid: Int32)] {
+    package var runningNodes: [(name: NodeName, pid: Int32)] {
         guard let record = try? StateFile.load(layout) else { return [] }
         return record.nodes.filter { record.isAlive($0, in: layout) }.compactMap { node in
             node.process.map { (node.name, $0.pid) }
@@ -290,7 +290,7 @@ package struct CopyContents: Sendable {
 
     /// Whether a name in the cluster's directory is that of a node's folder, the daemon's, or that of failed runs.
     package static func isClustersOwn(_ name: String) -> Bool {
-        name == ".supervisor" || name == Layout.failedRunsName || NodeName.number(ofName: name) != nil
+        name == ".supervisor" || name == Layout.failedRunsName || NodeName(text: name) != nil
     }
 }
 

@@ -28,7 +28,7 @@ package struct ClusterSearch {
     private var above: Layout? {
         guard let slash = here.directory.lastIndex(of: "/"), slash != here.directory.startIndex else { return nil }
         let (name, parent) = (here.directory[slash...].dropFirst(), Layout(directory: String(here.directory[..<slash])))
-        guard NodeName.number(ofName: String(name)) != nil else { return nil }
+        guard NodeName(text: name) != nil else { return nil }
         let isMeant = parent.hasState || Self.exists(parent.configFile) || OriginalNode(parent)?.command != nil
         return isMeant ? parent : nil
     }
@@ -70,7 +70,7 @@ package struct ClusterSearch {
     private static func owners(ofClusterIn layout: Layout) -> [UInt32] {
         var paths = [layout.configFile]
         if layout.hasState { paths.append(layout.stateFolder) }
-        if OriginalNode(layout)?.command != nil { paths.append(layout.nodePath("node-1")) }
+        if OriginalNode(layout)?.command != nil { paths.append(layout.nodePath(.first)) }
         return paths.compactMap { try? FileInfo(at: $0).uid }
     }
 
@@ -96,7 +96,7 @@ package struct ClusterSearch {
 
     private static func isCluster(_ layout: Layout) -> Bool {
         layout.hasState
-            || [layout.configFile, layout.nodePath("node-1"), layout.path(of: TemplatePlan.usualFolder)].contains(
+            || [layout.configFile, layout.nodePath(.first), layout.path(of: TemplatePlan.usualFolder)].contains(
                 where: exists
             )
     }
@@ -169,7 +169,7 @@ package struct ClusterSearch {
 
     private var projectFiles: [String] {
         let candidates = folders.map { File.split($0.directory).name }
-            .filter { !NameHint.isInPackage($0) && NodeName.number(ofName: $0) == nil }
+            .filter { !NameHint.isInPackage($0) && NodeName(text: $0) == nil }
         return ProjectFiles.note(in: here, names: names, folders: candidates).map { [$0] } ?? []
     }
 }

@@ -7,8 +7,7 @@ import Supervision
 
 /// A node-1 that the user has written. It runs in its place, and the other nodes are clones of it.
 package struct OriginalNode {
-    private static let name = "node-1"
-    private static let number = 1
+    private static let name = NodeName.first
     private static let limitInBytes = 1 << 20
 
     /// What to run in the folder; nil if no program is recognised.
@@ -52,7 +51,7 @@ package struct OriginalNode {
     /// cluster.yaml.
     package static func isNodeFolder(_ layout: Layout) -> Bool {
         let name = layout.directory.split(separator: "/").last.map(String.init) ?? ""
-        return NodeName.number(ofName: name) != nil && kind(of: layout.configFile) == nil
+        return NodeName(text: name) != nil && kind(of: layout.configFile) == nil
             && command(in: layout.directory) != nil
     }
 
@@ -77,10 +76,10 @@ package struct OriginalNode {
     /// The plan for a cluster of this node and its clones, whose ports follow that of the original.
     var plan: ClusterPlan {
         var plan = ClusterPlan()
-        plan.template = .folder(Self.name)
+        plan.template = .folder(Self.name.text)
         if let command { plan.worker.command = command }
-        if let port, (Self.number + 1...65_535).contains(port) {
-            plan.basePort = port - Self.number
+        if let port, (Self.name.number + 1...65_535).contains(port) {
+            plan.basePort = port - Self.name.number
             plan.pagePort = plan.basePort
         }
         return plan
@@ -95,8 +94,8 @@ package struct OriginalNode {
                     + "`worker: {command: [java, Node]}`, or put one of these into that folder: \(Self.recognised)"
             )
         }
-        let own = plan.overrides[Self.number]?.port
-        let planned = own ?? plan.basePort + Self.number
+        let own = plan.overrides[Self.name]?.port
+        let planned = own ?? plan.basePort + Self.name.number
         if let port, planned != port {
             let key = own == nil ? "base_port \(plan.basePort)" : "overrides.\(Self.name).port"
             throw APIError(

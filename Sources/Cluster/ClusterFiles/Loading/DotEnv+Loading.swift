@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ControlAPI
 import Posix
+import Supervision
 
 extension DotEnv {
     /// Reads the `.env` in a node's folder. There are no settings if it is missing, or if it is a folder, such as a
@@ -23,7 +24,7 @@ extension DotEnv {
 
     /// Returns what the user should know about the `.env` of these nodes. A line that several nodes have from their
     /// template is named once.
-    package static func notes(about nodes: [String], in layout: Layout, labels: @autoclosure () -> NodeLabels)
+    package static func notes(about nodes: [NodeName], in layout: Layout, labels: @autoclosure () -> NodeLabels)
         -> [String]
     {
         var named: Set<Remark> = []
@@ -39,7 +40,7 @@ extension DotEnv {
     }
 
     /// Returns whether a node has the project's own `.env`. The supervisor takes no variables from that file.
-    private static func isCopiedFromProject(in node: String, _ layout: Layout) -> Bool {
+    private static func isCopiedFromProject(in node: NodeName, _ layout: Layout) -> Bool {
         guard let plan = try? ClusterPlan.load(layout) else { return false }
         let template = plan.role(named: FolderIdentity.role(in: layout.nodePath(node))?.name)?.template ?? plan.template
         guard template.folder == nil else { return false }

@@ -1,5 +1,6 @@
 import Basics
 import Posix
+import Supervision
 
 // The daemon is not in the way between a node and its log. Readers address its bytes by position, counted
 // from the first byte ever written.
@@ -19,7 +20,7 @@ package final class LogFile {
 
     /// The size of one read, which bounds the memory for each log.
     private static let portion = 64 << 10
-    package let node: String
+    package let node: NodeName
     package let path: String
     private let timeout: Duration
     /// Whether ``readNew()`` has more to return.
@@ -42,7 +43,7 @@ package final class LogFile {
     private var splitter: LineSplitter
 
     /// - Parameter timeout: how long to wait for a rotation, which may have been killed and never end.
-    package init(of node: String, at path: String, timeout: Duration = .seconds(5)) {
+    package init(of node: NodeName, at path: String, timeout: Duration = .seconds(5)) {
         self.node = node
         self.path = path
         self.timeout = timeout
@@ -106,6 +107,11 @@ package final class LogFile {
         var lines: [LogLine] = []
         while let more = nextOfHistory() { lines = (lines + more).suffix(count) }
         return (lines + finish()).suffix(count)
+    }
+
+    /// Returns the last lines of a log, for a caller that does not need to know whose it is.
+    package static func lastLines(_ count: Int, at path: String) -> [String] {
+        LogFile(of: .first, at: path).tail(lines: count).map(\.text)
     }
 
     /// The position behind the last byte, counted from the beginning of the whole log.

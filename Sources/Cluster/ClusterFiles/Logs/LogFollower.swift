@@ -6,21 +6,21 @@ import Supervision
 package final class LogFollower {
     private let layout: Layout
     /// The requested nodes; nil for all.
-    private let wanted: Set<String>?
-    private var files: [String: LogFile] = [:]
+    private let wanted: Set<NodeName>?
+    private var files: [NodeName: LogFile] = [:]
     private var watch: FileNotifications?
     /// False until the logs were read once: no event tells of the lines that are older than the watch.
     private var hasReadOnce = false
 
-    package init(_ layout: Layout, nodes wanted: Set<String>?) throws(SystemCallError) {
+    package init(_ layout: Layout, nodes wanted: Set<NodeName>?) throws(SystemCallError) {
         self.layout = layout
         self.wanted = wanted
         try findNodes()
     }
 
     /// The nodes that have a folder, ordered by number.
-    package var nodes: [String] {
-        files.keys.sorted(on: { NodeName.number(in: $0) ?? 0 })
+    package var nodes: [NodeName] {
+        files.keys.sorted()
     }
 
     /// Returns the existing lines in order of time: at most the last `count` of each node, and none before `since`.
@@ -107,9 +107,7 @@ package final class LogFollower {
     private static let otherDescriptors = 10
 
     private func findNodes() throws(SystemCallError) {
-        for name in try Directory.list(layout.directory) where files[name] == nil {
-            guard let number = NodeName.number(in: name), NodeName.name(of: number) == name else { continue }
-            guard wanted?.contains(name) ?? true else { continue }
+        for name in try layout.nodesWithFolders() where files[name] == nil && wanted?.contains(name) ?? true {
             files[name] = LogFile(of: name, at: layout.logPath(of: name))
         }
     }

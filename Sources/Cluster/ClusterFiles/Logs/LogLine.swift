@@ -1,9 +1,10 @@
 import JSON
 import Posix
+import Supervision
 
 /// A line of a node's log.
 package struct LogLine: Equatable, Sendable {
-    package let node: String
+    package let node: NodeName
     package let text: String
     /// When the line was written, in milliseconds since 1970: the time in the line itself, or else the best estimate.
     package let milliseconds: Int64
@@ -13,10 +14,10 @@ package struct LogLine: Equatable, Sendable {
 
     /// The document of `logs --json` and `GET /v1/logs`.
     package var json: JSONValue {
-        ["node": .string(node), "time": .string("\(Timestamp(milliseconds: milliseconds))"), "line": .string(text)]
+        ["node": .node(node), "time": .string("\(Timestamp(milliseconds: milliseconds))"), "line": .string(text)]
     }
 
-    package init(node: String, text: String, milliseconds: Int64) {
+    package init(node: NodeName, text: String, milliseconds: Int64) {
         self.node = node
         self.text = text
         self.milliseconds = milliseconds
@@ -38,7 +39,7 @@ struct LineSplitter {
     /// The most bytes of a line. Longer lines are split.
     static let maxLineBytes = 64 << 10
 
-    private let node: String
+    private let node: NodeName
     private var partial: [UInt8] = []
     /// The position of the next byte in the whole log.
     private var position: Int64 = 0
@@ -46,7 +47,7 @@ struct LineSplitter {
     private var lineStart: Int64 = 0
     private var clock: LineClock
 
-    init(node: String, clock: LineClock = LineClock()) {
+    init(node: NodeName, clock: LineClock = LineClock()) {
         self.node = node
         self.clock = clock
     }

@@ -66,7 +66,7 @@ package enum FolderIdentity: Equatable, Sendable {
         guard let words = notes(in: folder).last?.split(separator: " "), words.count == 3, words[0] == "role" else {
             return nil
         }
-        return NodeName.number(in: String(words[2])).map { NodeRole(String(words[1]), index: $0) }
+        return NodeName(typed: String(words[2])).map { NodeRole(String(words[1]), index: $0.number) }
     }
 
     /// Returns the lines below the id; none if they cannot be read.

@@ -1,5 +1,6 @@
 import Basics
 import Posix
+import Supervision
 
 /// Recognises a node's processes by a variable in their environment, whoever started them and whatever the state file
 /// says.
@@ -14,7 +15,7 @@ package enum ProcessMarker {
 
     /// Returns the running processes of all nodes of a cluster by marker, found in one pass.
     package static func processes(of layout: Layout) throws(SystemCallError) -> [String: [ProcessStat]] {
-        let prefix = layout.marker(of: "")
+        let prefix = layout.stateFolder + "/"
         var found: [String: [ProcessStat]] = [:]
         for pid in try Directory.list("/proc").compactMap({ Int32($0) }) {
             guard let marker = marker(of: pid), marker.hasPrefix(prefix) else { continue }

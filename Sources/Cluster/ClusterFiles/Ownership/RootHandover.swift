@@ -30,7 +30,7 @@ package struct RootHandover {
 
     /// - Parameter report: called for each file that stays root's because of an error.
     package func perform(report: (SystemCallError) -> Void) throws(SystemCallError) {
-        let names = try Directory.list(layout.directory).filter { NodeName.number(ofName: $0) != nil }
+        let names = try layout.nodesWithFolders()
         // Hand the state folder over last. While it is root's, commands tell the owner how to repeat an interrupted
         // handover.
         for path in names.map(layout.nodePath) + [layout.stateFolder] {

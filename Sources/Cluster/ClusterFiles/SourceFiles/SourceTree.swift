@@ -38,7 +38,7 @@ package struct SourceTree {
     /// False for the folders of nodes, of the supervisor, and of tools.
     static func mayHoldSources(_ path: String) -> Bool {
         let (parent, name) = File.split(path)
-        guard NodeName.number(ofName: name) != nil else {
+        guard NodeName(text: name) != nil else {
             return !([".git", ".supervisor", Layout.failedRunsName] + DependencyFolder.certainNames).contains(name)
         }
         // `conf/node-1` is the user's.

@@ -40,7 +40,7 @@ extension NodeRecord {
 
     fileprivate func json(among configurations: [String], _ shared: [RecordedInputs]) -> JSONValue {
         var members: JSONObject = [
-            "name": .string(name), "number": .integer(number), "port": .integer(port),
+            "name": .node(name), "number": .integer(name.number), "port": .integer(port),
             "private": .bool(isPrivateByRequest), "folder": folder.json, "process": process?.json ?? .null,
             "intent": .string(intent.word), "reason": intent.reason?.json ?? .null,
             "last_spawn": .integer(lastSpawn.rawValue), "restarts": .integer(restarts),
@@ -173,9 +173,8 @@ extension NodeRecord {
     fileprivate init(_ reader: FieldReader, _ configurations: [String], _ shared: [RecordedInputs])
         throws(DocumentError)
     {
-        number = try reader.integer("number", in: 1...ConfigLimits.nodes)
-        name = try reader.string("name")
-        guard name == "node-\(number)" else { throw reader.bad("name", "node-\(number)") }
+        name = NodeName(try reader.integer("number", in: 1...ConfigLimits.nodes))
+        guard try reader.string("name") == name.text else { throw reader.bad("name", name.text) }
         aliases = try NodeAliases(reader)
         workingDirectory = try reader.optional("working_directory", reader.string)
         isDone = try reader.optional("done", reader.bool) ?? false

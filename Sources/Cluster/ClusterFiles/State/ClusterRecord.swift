@@ -134,8 +134,7 @@ package struct NodeRecord: Equatable, Sendable {
         }
     }
 
-    package var number: Int
-    package var name: String
+    package var name: NodeName
     package var aliases = NodeAliases()
     package var role: NodeRole? {
         get { aliases.role }
@@ -173,8 +172,7 @@ package struct NodeRecord: Equatable, Sendable {
     package var commandOfLastRun: [String]?
 
     package init(
-        number: Int,
-        name: String,
+        name: NodeName,
         port: Int,
         isPrivateByRequest: Bool,
         folder: FolderIdentity,
@@ -185,7 +183,6 @@ package struct NodeRecord: Equatable, Sendable {
         lastExit: RecordedExit? = nil,
         keepsFolder: Bool = false
     ) {
-        self.number = number
         self.name = name
         self.port = port
         self.isPrivateByRequest = isPrivateByRequest

@@ -48,17 +48,17 @@ extension NodeAliases {
     /// The role with the number of a chosen host name, such as `node2` for the host `raft-2`. This keeps the name of a
     /// service valid after `init --from` has folded it into a role.
     fileprivate var numberedNames: [String] {
-        guard let role, role.name.last?.isNumber == false, let hostName, NodeName.number(ofName: hostName) == nil,
+        guard let role, role.name.last?.isNumber == false, let hostName, NodeName(text: hostName) == nil,
             let number = hostName.split(whereSeparator: { !$0.isNumber }).last
         else { return [] }
         return ["", "-", "_"].map { role.name + $0 + number }
     }
 }
 
-extension [Int: NodeAliases] {
+extension [NodeName: NodeAliases] {
     /// Returns the nodes with a host name, which is in lower case. A role called `db-1` hides the first node of a role `db`.
-    package func nodes(named name: String) -> [Int] {
-        if let node = NodeName.number(ofName: name) {
+    package func nodes(named name: String) -> [NodeName] {
+        if let node = NodeName(text: name) {
             // `node-N` resolves even before that node exists, because its address follows from its number, and a
             // program may resolve its peers only once. If `hostname` gives this name to another node, that node takes
             // precedence.
@@ -72,5 +72,7 @@ extension [Int: NodeAliases] {
 }
 
 extension ClusterRecord {
-    package var aliases: [Int: NodeAliases] { Dictionary(nodes.map { ($0.number, $0.aliases) }) { first, _ in first } }
+    package var aliases: [NodeName: NodeAliases] {
+        Dictionary(nodes.map { ($0.name, $0.aliases) }) { first, _ in first }
+    }
 }

@@ -3,31 +3,30 @@ import Supervision
 
 /// Chooses the label of each node from its role and its host name.
 extension NodeLabels {
-    package init(_ nodes: [Int: NodeAliases]) {
-        var entries: [String: (label: String, role: String)] = [:]
-        var misnamedHosts: [String: Int] = [:]
+    package init(_ nodes: [NodeName: NodeAliases]) {
+        var entries: [NodeName: (label: String, role: String)] = [:]
+        var misnamedHosts: [NodeName: NodeName] = [:]
         let sizes = Dictionary(grouping: nodes.values.compactMap(\.role?.name), by: \.self).mapValues(\.count)
         let hosts = Dictionary(grouping: nodes.values.compactMap { $0.hostName?.lowercased() }, by: \.self)
-        for (number, node) in nodes {
-            let name = NodeName.name(of: number)
-            let numberOfHost = node.hostName.flatMap(NodeName.number(ofName:)).flatMap { $0 == number ? nil : $0 }
-            if let numberOfHost { misnamedHosts[NodeName.name(of: numberOfHost)] = number }
+        for (name, node) in nodes {
+            let otherName = node.hostName.flatMap(NodeName.init(text:)).flatMap { $0 == name ? nil : $0 }
+            if let otherName { misnamedHosts[otherName] = name }
             guard let role = node.role else { continue }
             let indexed = "\(role.name)-\(role.index)"
             let isAlone = sizes[role.name] == 1 && role.index == 1
             let candidates = [
                 node.hostName == indexed ? nil : node.hostName, isAlone ? role.name : nil, indexed,
-                numberOfHost.map { "node_\($0)" },
+                otherName.map { "node_\($0.number)" },
             ]
             // Every verb takes a label, so it must not mean any other node or role.
             let label = candidates.compactMap(\.self).first { candidate in
                 if candidate == role.name { return sizes[candidate] == 1 }
                 return Self.canBeLabel(candidate) && sizes[candidate.lowercased()] == nil
-                    && candidate != NodeName.client
+                    && candidate != NodeName.client.text
                     && hosts[candidate.lowercased(), default: []].count == (candidate == node.hostName ? 1 : 0)
             }
             // A draft gives the service `node-2` the role `node_2`.
-            entries[name] = (role.name == "node_\(number)" ? name : label ?? name, role.name)
+            entries[name] = (role.name == "node_\(name.number)" ? name.text : label ?? name.text, role.name)
         }
         self.init(entries: entries, misnamedHosts: misnamedHosts)
     }

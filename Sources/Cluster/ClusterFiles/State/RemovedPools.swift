@@ -1,5 +1,6 @@
 import Basics
 import Posix
+import Supervision
 
 /// The pool files of removed nodes. Each stays in `.supervisor` until another node has taken it over, or until
 /// `down` moves it into the ``Bin``.
@@ -21,7 +22,9 @@ package struct RemovedPools {
     package static func command(toSend path: String) -> String { "supervisor send - < \(ReadableText.forShell(path))" }
 
     /// Returns the name of the node that a file from ``paths()`` has belonged to.
-    package static func node(ofPoolAt path: String) -> String { String(File.split(path).name.prefix { $0 != "." }) }
+    package static func node(ofPoolAt path: String) -> NodeName? {
+        NodeName(text: File.split(path).name.prefix { $0 != "." })
+    }
 
     package func paths() throws(SystemCallError) -> [String] {
         let names = try Directory.list(layout.stateFolder).filter { name in
@@ -34,13 +37,13 @@ package struct RemovedPools {
     package var mayExist: Bool { (try? paths().isEmpty) != true }
 
     /// Returns the size of the pool in a node's folder; nil if there is none, or if it is empty.
-    package func sizeOfPool(of node: String) throws(SystemCallError) -> Int? {
+    package func sizeOfPool(of node: NodeName) throws(SystemCallError) -> Int? {
         try size(ofPoolAt: layout.poolPath(of: node))
     }
 
     /// Returns the paths of the edited and rescued pool files in a node's folder. They may hold transactions that no
     /// node has.
-    package func setAsidePools(of node: String) throws(SystemCallError) -> [String] {
+    package func setAsidePools(of node: NodeName) throws(SystemCallError) -> [String] {
         let folder = layout.nodePath(node)
         guard try FileInfo.ifExists(at: folder, followingLinks: true)?.kind == .folder else { return [] }
         var paths: [String] = []
@@ -59,7 +62,7 @@ package struct RemovedPools {
 
     /// Keeps a pool file beyond its node's folder, and returns the new path. It is a hard link, so a full disk has room
     /// for it.
-    package func keep(_ pool: String, of node: String) throws(SystemCallError) -> String {
+    package func keep(_ pool: String, of node: NodeName) throws(SystemCallError) -> String {
         let suffix = pool.trimmingPrefix(layout.poolPath(of: node))
         let path = "\(layout.stateFolder)/\(node)\(Self.infix)\(Timestamp.now().milliseconds)\(suffix).json"
         try File.share(try Directory.canonicalPath(pool), as: path)
@@ -67,7 +70,7 @@ package struct RemovedPools {
     }
 
     /// Returns whether one of the other nodes has a pool file with the same bytes; false if that is unknown.
-    package func hasTwin(_ node: String, among others: [String]) -> Bool {
+    package func hasTwin(_ node: NodeName, among others: [NodeName]) -> Bool {
         let read = { try? File.read(layout.poolPath(of: $0), limitInBytes: Self.maxComparedBytes) }
         guard let own = read(node) else { return false }
         return others.contains { (try? sizeOfPool(of: $0)) == own.count && read($0) == own }

@@ -16,20 +16,20 @@ package struct SavedPools {
     }
 
     /// Returns the nodes that have both a copy and a folder.
-    package func nodes() throws(SystemCallError) -> [String] {
-        var nodes: [String] = []
+    package func nodes() throws(SystemCallError) -> [NodeName] {
+        var nodes: [NodeName] = []
         for node in try names(before: Self.savedSuffix) where try FileInfo.ifExists(at: layout.nodePath(node)) != nil {
             nodes.append(node)
         }
         return nodes
     }
 
-    package func save(_ pool: [UInt8], of node: String) throws(SystemCallError) {
+    package func save(_ pool: [UInt8], of node: NodeName) throws(SystemCallError) {
         try File.replace(path(node, Self.savedSuffix), with: pool, mode: 0o600, isDurable: false)
     }
 
     /// Moves the copy into the folder of a node that does not run. The entry of the bin gets the file that it replaces.
-    package func restore(_ node: String, keepingPresentIn entry: BinEntry) throws(SystemCallError) {
+    package func restore(_ node: NodeName, keepingPresentIn entry: BinEntry) throws(SystemCallError) {
         let saved = path(node, Self.savedSuffix)
         let pool = Directory.resolved(layout.poolPath(of: node))
         let present = try FileInfo.ifExists(at: pool)
@@ -45,12 +45,11 @@ package struct SavedPools {
         return gone.map { path($0, Self.savedSuffix) } + replaced.map { path($0, Self.replacedSuffix) }
     }
 
-    private func path(_ node: String, _ suffix: String) -> String { "\(layout.stateFolder)/\(node)\(suffix)" }
+    private func path(_ node: NodeName, _ suffix: String) -> String { "\(layout.stateFolder)/\(node)\(suffix)" }
 
-    private func names(before suffix: String) throws(SystemCallError) -> [String] {
+    private func names(before suffix: String) throws(SystemCallError) -> [NodeName] {
         guard try FileInfo.ifExists(at: layout.stateFolder) != nil else { return [] }
         let files = try Directory.list(layout.stateFolder)
-        return files.filter { $0.hasSuffix(suffix) }.map { String($0.dropLast(suffix.count)) }
-            .filter { NodeName.number(in: $0) != nil }
+        return files.filter { $0.hasSuffix(suffix) }.compactMap { NodeName(text: $0.dropLast(suffix.count)) }
     }
 }

@@ -1,3 +1,5 @@
+import Supervision
+
 /// Something that a fault has done to the traffic from one node to another: an element of `met` in the answer to
 /// `PUT /v1/faults`.
 package struct FaultContact: Codable, Hashable, Sendable {
@@ -14,11 +16,11 @@ package struct FaultContact: Codable, Hashable, Sendable {
         case reorder
     }
 
-    package private(set) var from: String
-    package private(set) var to: String
+    package private(set) var from: NodeName
+    package private(set) var to: NodeName
     package private(set) var effect: Effect
 
-    package init(from: String, to: String, effect: Effect) {
+    package init(from: NodeName, to: NodeName, effect: Effect) {
         self.from = from
         self.to = to
         self.effect = effect
@@ -32,11 +34,11 @@ package struct FaultContact: Codable, Hashable, Sendable {
 }
 
 extension FaultContact: APIDocument {
-    package static var blank: Self { FaultContact(from: "", to: "", effect: .cut) }
+    package static var blank: Self { FaultContact(from: .first, to: .first, effect: .cut) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
-        fields.required("from", &from, .text)
-        fields.required("to", &to, .text)
+        fields.required("from", &from, .node)
+        fields.required("to", &to, .node)
         fields.required("effect", &effect, .word(expected: "a known effect"))
     }
 }
@@ -44,8 +46,8 @@ extension FaultContact: APIDocument {
 extension FaultContact: Comparable {
     /// Orders by sender, then by receiver, then by the name of the effect.
     package static func < (one: FaultContact, other: FaultContact) -> Bool {
-        if one.from != other.from { return NodePair.isBefore(one.from, other.from) }
-        if one.to != other.to { return NodePair.isBefore(one.to, other.to) }
+        if one.from != other.from { return one.from < other.from }
+        if one.to != other.to { return one.to < other.to }
         return one.effect.rawValue < other.effect.rawValue
     }
 }

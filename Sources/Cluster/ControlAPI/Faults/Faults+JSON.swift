@@ -1,4 +1,5 @@
 import JSON
+import Supervision
 
 extension Faults: Codable {
     package init(from decoder: any Decoder) throws { try self.init(try FieldReader(JSONValue(from: decoder))) }
@@ -14,49 +15,44 @@ extension Faults {
         try self.init(try FieldReader(parsing: bytes))
     }
 
-    /// - Parameter nodes: returns the nodes for which a name stands.
-    package init(_ fields: FieldReader, nodes: (String) -> [String] = { [$0] }) throws(DocumentError) {
+    /// - Parameter nodes: returns the nodes for which a name stands; nil if there are none.
+    package init(_ fields: FieldReader, nodes: (String) -> [NodeName]? = { NodeName(linkEnd: $0).map { [$0] } })
+        throws(DocumentError)
+    {
         try fields.expect(FaultsDocument.fieldNames)
         let document = try FaultsDocument(fields)
+        func find(_ word: String) throws(DocumentError) -> [NodeName] {
+            guard let found = nodes(word) else { throw .unknownNode(word) }
+            return found
+        }
         self.init()
         revision = document.revision
         seed = document.seed
+        let groups = try document.partition.map { words throws(DocumentError) in Array(try words.map(find).joined()) }
         try Self.checking("partition") { () throws(FaultError) in
-            let groups = document.partition.map { $0.flatMap(nodes) }
             try divide(into: groups, silently: document.isPartitionSilent)
         }
-        try Self.checking("links") { () throws(FaultError) in
-            for link in document.links {
-                for (from, to) in Self.pairs(link.from, link.to, nodes) {
-                    try impair(from: from, to: to, link.impairment)
-                }
+        for link in document.links {
+            let pairs = Self.pairs(try find(link.from), try find(link.to))
+            try Self.checking("links") { () throws(FaultError) in
+                for (from, to) in pairs { try impair(from: from, to: to, link.impairment) }
             }
         }
-        try Self.checking("down") { () throws(FaultError) in
-            try takeDown(document.down, nodes, silently: false)
-        }
-        try Self.checking("down_silent") { () throws(FaultError) in
-            try takeDown(document.silentlyDown, nodes, silently: true)
+        for (name, links, isSilent) in [("down", document.down, false), ("down_silent", document.silentlyDown, true)] {
+            for words in links {
+                let pairs = Self.pairs(try find(words[0]), try find(words[1]))
+                try Self.checking(name) { () throws(FaultError) in
+                    for (one, other) in pairs { try takeDown(one, other, silently: isSilent) }
+                }
+            }
         }
         guard impaired.count <= Self.maxLinks else { throw fields.bad("links", "\(Self.maxLinks) links at most") }
     }
 
-    private mutating func takeDown(
-        _ links: [[String]],
-        _ nodes: (String) -> [String],
-        silently: Bool
-    ) throws(FaultError) {
-        for names in links {
-            for (one, other) in Self.pairs(names[0], names[1], nodes) {
-                try takeDown(one, other, silently: silently)
-            }
-        }
-    }
-
-    /// Returns the pairs of different nodes for which two names stand. If there are none, returns the names themselves.
-    private static func pairs(_ one: String, _ other: String, _ nodes: (String) -> [String]) -> [(String, String)] {
-        let pairs = nodes(one).flatMap { first in nodes(other).filter { $0 != first }.map { (first, $0) } }
-        return pairs.isEmpty ? [(one, other)] : pairs
+    /// Returns the pairs of different nodes. If both sides are the same single node, returns that pair, which is refused.
+    private static func pairs(_ ones: [NodeName], _ others: [NodeName]) -> [(NodeName, NodeName)] {
+        let all = ones.flatMap { first in others.map { (first, $0) } }
+        return all.count == 1 ? all : all.filter { $0 != $1 }
     }
 
     private static func checking(_ name: String, _ change: () throws(FaultError) -> Void) throws(DocumentError) {
@@ -75,11 +71,11 @@ extension Faults {
     package func json(met contacts: Set<FaultContact>) -> JSONValue {
         let document = FaultsDocument(
             revision: revision,
-            partition: partition,
+            partition: partition.map { $0.map(\.text) },
             isPartitionSilent: isPartitionSilent,
             down: Self.names(of: down.subtracting(silentlyDown)),
             silentlyDown: Self.names(of: silentlyDown),
-            links: impaired.map { FaultsDocument.Link(from: $0.from, to: $0.to, impairment: $0.impairment) },
+            links: impaired.map { FaultsDocument.Link(from: $0.from.text, to: $0.to.text, impairment: $0.impairment) },
             seed: seed,
             contacts: contacts.sorted()
         )
@@ -87,7 +83,7 @@ extension Faults {
     }
 
     private static func names(of pairs: Set<NodePair>) -> [[String]] {
-        pairs.sorted().map { [$0.first, $0.second] }
+        pairs.sorted().map { [$0.first.text, $0.second.text] }
     }
 }
 

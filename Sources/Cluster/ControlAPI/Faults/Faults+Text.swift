@@ -1,18 +1,19 @@
 import Basics
+import Supervision
 
 /// Describes faults for users. Nodes appear by number, unless the caller names them.
 extension Faults {
     /// `1,2 | 3`; empty if there is no partition.
     package var partitionText: String { partitionText(naming: Self.short) }
 
-    private func partitionText(naming name: (String) -> String) -> String {
+    private func partitionText(naming name: (NodeName) -> String) -> String {
         partition.map { $0.map(name).joined(separator: ",") }.joined(separator: " | ")
     }
 
     /// Returns `partitioned 1,2 | 3`, or `silently partitioned 1,2 | 3`; nil if there is no partition.
     ///
     /// - Parameter name: returns the word to show for a node such as `node-1`.
-    package func partitionLine(naming name: (String) -> String) -> String? {
+    package func partitionLine(naming name: (NodeName) -> String) -> String? {
         if partition.isEmpty { return nil }
         return (isPartitionSilent ? "silently " : "") + "partitioned \(partitionText(naming: name))"
     }
@@ -29,19 +30,17 @@ extension Faults {
     private var impairmentLines: [Sentence] {
         impaired.compactMap { from, to, impairment in
             let isSameBack = self.impairment(from: to, to: from) == impairment
-            if isSameBack, NodePair.isBefore(to, from) { return nil }
+            if isSameBack, to < from { return nil }
             return Self.line(from, isSameBack ? "–" : "→", to, impairment.text)
         }
     }
 
-    private static func line(_ one: String, _ sign: String, _ other: String, _ fault: String) -> Sentence {
+    private static func line(_ one: NodeName, _ sign: String, _ other: NodeName, _ fault: String) -> Sentence {
         Sentence { "\($0.shortName(of: one)) \(sign) \($0.shortName(of: other)): \(fault)" }
     }
 
     /// Returns the node's number.
-    package static func short(_ node: String) -> String {
-        node.hasPrefix("node-") ? String(node.dropFirst(5)) : node
-    }
+    package static func short(_ node: NodeName) -> String { node == .client ? node.text : String(node.number) }
 }
 
 extension LinkImpairment {
@@ -90,7 +89,7 @@ package struct LinkRemark: Hashable, Sendable {
 
 extension Faults {
     /// Returns the faults of the link between two nodes, except the partition.
-    package func remarks(on one: String, _ other: String) -> [LinkRemark] {
+    package func remarks(on one: NodeName, _ other: NodeName) -> [LinkRemark] {
         let pair = NodePair(one, other)
         if down.contains(pair) { return [LinkRemark(.both, downText(pair))] }
         let (forth, back) = (impairment(from: one, to: other), impairment(from: other, to: one))

@@ -1,4 +1,5 @@
 import Basics
+import Supervision
 
 /// The faults between nodes: the document of `PUT /v1/faults`, and `mesh.faults` of the status.
 ///
@@ -7,7 +8,7 @@ import Basics
 package struct Faults: Equatable, Sendable {
     /// The groups that a partition separates: none, or at least two. A node in no group reaches all groups, and so
     /// forwards transactions between them.
-    package private(set) var partition: [[String]] = [] {
+    package private(set) var partition: [[NodeName]] = [] {
         didSet { indexGroups() }
     }
     /// Whether connections across the partition hang instead of being refused.
@@ -17,12 +18,12 @@ package struct Faults: Equatable, Sendable {
     /// The part of ``down`` whose connections hang instead of being refused.
     var silentlyDown: Set<NodePair> = []
     /// Delays, losses and the like, by sender and receiver.
-    var impairments: [String: [String: LinkImpairment]] = [:]
+    var impairments: [NodeName: [NodeName: LinkImpairment]] = [:]
     /// The seed of the random choice of lost messages.
     package var seed: UInt64 = 0
     /// The number of changes so far. In a request, the revision that it replaces, or nil for any.
     package var revision: Int? = 0
-    private var groups: [String: Int] = [:]
+    private var groups: [NodeName: Int] = [:]
 
     package init() {}
 
@@ -34,10 +35,10 @@ package struct Faults: Equatable, Sendable {
     }
 
     /// All impaired directions, ordered by node.
-    package var impaired: [(from: String, to: String, impairment: LinkImpairment)] {
-        impairments.keys.sorted(by: NodePair.isBefore).flatMap { from in
+    package var impaired: [(from: NodeName, to: NodeName, impairment: LinkImpairment)] {
+        impairments.keys.sorted().flatMap { from in
             let receivers = impairments[from] ?? [:]
-            return receivers.sorted(on: \.key, by: NodePair.isBefore).map { (from, $0.key, $0.value) }
+            return receivers.sorted(on: \.key).map { (from, $0.key, $0.value) }
         }
     }
 
@@ -48,10 +49,10 @@ package struct Faults: Equatable, Sendable {
     }
 
     /// The nodes that send over at least one delayed or rate-limited link.
-    package var slowedSenders: Set<String> { Set(impairments.filter { $1.values.contains(where: \.takesTime) }.keys) }
+    package var slowedSenders: Set<NodeName> { Set(impairments.filter { $1.values.contains(where: \.takesTime) }.keys) }
 
     /// All nodes that a fault names.
-    package var nodes: Set<String> {
+    package var nodes: Set<NodeName> {
         var nodes = Set(partition.joined()).union(impairments.keys)
         for receivers in impairments.values { nodes.formUnion(receivers.keys) }
         for pair in down { nodes.formUnion([pair.first, pair.second]) }
@@ -59,7 +60,7 @@ package struct Faults: Equatable, Sendable {
     }
 
     /// Returns how the link between two nodes is cut; nil if neither the partition nor ``down`` concerns it.
-    package func cut(_ one: String, _ other: String) -> LinkCut? {
+    package func cut(_ one: NodeName, _ other: NodeName) -> LinkCut? {
         if let group = groups[one], let another = groups[other], group != another {
             return isPartitionSilent ? .silent : .refused
         }
@@ -67,10 +68,10 @@ package struct Faults: Equatable, Sendable {
         return down.contains(pair) ? silentlyDown.contains(pair) ? .silent : .refused : nil
     }
 
-    package func isCut(_ one: String, _ other: String) -> Bool { cut(one, other) != nil }
+    package func isCut(_ one: NodeName, _ other: NodeName) -> Bool { cut(one, other) != nil }
 
     /// Returns what happens to messages from one node to another.
-    package func impairment(from sender: String, to receiver: String) -> LinkImpairment {
+    package func impairment(from sender: NodeName, to receiver: NodeName) -> LinkImpairment {
         impairments[sender]?[receiver] ?? .none
     }
 
@@ -86,14 +87,14 @@ extension Faults {
     /// Replaces the partition. No groups end it.
     ///
     /// - Parameter silently: whether connections between the groups hang instead of being refused.
-    package mutating func divide(into groups: [[String]], silently: Bool = false) throws(FaultError) {
+    package mutating func divide(into groups: [[NodeName]], silently: Bool = false) throws(FaultError) {
         if groups.count == 1 { throw .tooFewGroups }
-        var seen: Set<String> = []
+        var seen: Set<NodeName> = []
         for group in groups {
             if group.isEmpty { throw .emptyGroup }
             for node in group where !seen.insert(node).inserted { throw .inTwoGroups(node) }
         }
-        partition = groups.map { $0.sorted(by: NodePair.isBefore) }
+        partition = groups.map { $0.sorted() }
         isPartitionSilent = silently && !groups.isEmpty
     }
 
@@ -101,18 +102,18 @@ extension Faults {
     /// equal groups it joins the last one, which holds the other nodes if the user has cut off a single group.
     ///
     /// Does nothing without a partition, or if the node is in a group already.
-    package mutating func assignGroup(to node: String, sharesRole: (String) -> Bool) {
+    package mutating func assignGroup(to node: NodeName, sharesRole: (NodeName) -> Bool) {
         func rank(_ index: Int) -> (Int, Int, Int) {
             (partition[index].count(where: sharesRole), partition[index].count, index)
         }
         guard groups[node] == nil, let index = partition.indices.max(by: { rank($0) < rank($1) }) else { return }
-        partition[index] = (partition[index] + [node]).sorted(by: NodePair.isBefore)
+        partition[index] = (partition[index] + [node]).sorted()
     }
 
     /// Takes the link between two nodes down, and clears its impairments.
     ///
     /// - Parameter silently: whether connections hang instead of being refused.
-    package mutating func takeDown(_ one: String, _ other: String, silently: Bool = false) throws(FaultError) {
+    package mutating func takeDown(_ one: NodeName, _ other: NodeName, silently: Bool = false) throws(FaultError) {
         if one == other { throw .linkToItself(one) }
         try impair(from: one, to: other, .none)
         try impair(from: other, to: one, .none)
@@ -122,8 +123,8 @@ extension Faults {
 
     /// Sets what happens to messages from one node to another. If the link was down, it is up again.
     package mutating func impair(
-        from sender: String,
-        to receiver: String,
+        from sender: NodeName,
+        to receiver: NodeName,
         _ impairment: LinkImpairment
     ) throws(FaultError) {
         if sender == receiver { throw .linkToItself(sender) }
@@ -134,14 +135,14 @@ extension Faults {
     }
 
     /// Clears all faults of one link.
-    package mutating func heal(_ one: String, _ other: String) throws(FaultError) {
+    package mutating func heal(_ one: NodeName, _ other: NodeName) throws(FaultError) {
         try impair(from: one, to: other, .none)
         try impair(from: other, to: one, .none)
         if isCut(one, other) { throw .keptApart(one, other, partition: partitionText) }
     }
 
     /// Removes all faults that name a node. A partition with one group left ends.
-    package mutating func forget(_ node: String) {
+    package mutating func forget(_ node: NodeName) {
         let groups = partition.map { $0.filter { $0 != node } }.filter { !$0.isEmpty }
         partition = groups.count > 1 ? groups : []
         isPartitionSilent = isPartitionSilent && !partition.isEmpty
@@ -226,22 +227,16 @@ package struct MessageDrop: Hashable, Sendable {
 /// An unordered pair of nodes.
 package struct NodePair: Hashable, Comparable, Sendable {
     /// The lower one: node-2 comes before node-10.
-    package let first: String
-    package let second: String
+    package let first: NodeName
+    package let second: NodeName
 
-    package init(_ one: String, _ other: String) {
-        let isOrdered = Self.isBefore(one, other)
-        first = isOrdered ? one : other
-        second = isOrdered ? other : one
+    package init(_ one: NodeName, _ other: NodeName) {
+        first = min(one, other)
+        second = max(one, other)
     }
 
     package static func < (left: NodePair, right: NodePair) -> Bool {
-        left.first == right.first ? isBefore(left.second, right.second) : isBefore(left.first, right.first)
-    }
-
-    /// Orders node-2 before node-10.
-    package static func isBefore(_ left: String, _ right: String) -> Bool {
-        (left.utf8.count, left) < (right.utf8.count, right)
+        (left.first, left.second) < (right.first, right.second)
     }
 }
 
@@ -249,10 +244,10 @@ package struct NodePair: Hashable, Comparable, Sendable {
 package enum FaultError: Error, Equatable, Sendable, CustomStringConvertible {
     case tooFewGroups
     case emptyGroup
-    case inTwoGroups(String)
-    case linkToItself(String)
+    case inTwoGroups(NodeName)
+    case linkToItself(NodeName)
     /// One link cannot be healed, because the partition separates its nodes.
-    case keptApart(String, String, partition: String)
+    case keptApart(NodeName, NodeName, partition: String)
 
     package var description: String { message.plain }
 

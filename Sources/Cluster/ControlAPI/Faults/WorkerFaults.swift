@@ -1,4 +1,5 @@
 import JSON
+import Supervision
 
 /// The faults that one worker has to apply: which links it must not have, and what happens to the messages it
 /// sends.
@@ -66,14 +67,14 @@ extension Faults {
     ///
     /// - Parameter others: the names and addresses of all nodes; the node itself is skipped.
     package func faults(
-        of node: String,
-        among others: some Sequence<(name: String, address: String?)>
+        of node: NodeName,
+        among others: some Sequence<(name: NodeName, address: String?)>
     ) -> WorkerFaults {
         let peers = others.compactMap { name, address -> WorkerFaults.Peer? in
             if name == node { return nil }
             let (cut, impairment) = (cut(node, name), impairment(from: node, to: name))
             guard cut != nil || impairment != .none else { return nil }
-            return WorkerFaults.Peer(name: name, address: address, cut: cut, impairment: impairment)
+            return WorkerFaults.Peer(name: name.text, address: address, cut: cut, impairment: impairment)
         }
         return WorkerFaults(seed: seed, peers: peers)
     }

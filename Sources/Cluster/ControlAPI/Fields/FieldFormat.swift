@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import Supervision
 
 /// How one kind of value is read, written and described.
 ///
@@ -72,6 +73,32 @@ extension FieldFormat<[String: String]> {
         read: { reader, name throws(DocumentError) in try reader.object(name).variables() },
         write: { .variables($0) },
         schema: { JSONSchema.dictionary(JSONSchema.text) }
+    )
+}
+
+// MARK: Nodes
+
+extension FieldFormat<NodeName> {
+    package static let node = FieldFormat(
+        read: { reader, name throws(DocumentError) in try reader.node(name) },
+        write: { .node($0) },
+        schema: { JSONSchema.text }
+    )
+}
+
+extension FieldFormat<[NodeName]> {
+    static let nodes = FieldFormat(
+        read: { reader, name throws(DocumentError) in try reader.nodes(name) },
+        write: { .nodes($0) },
+        schema: FieldFormat<[String]>.texts.schema
+    )
+}
+
+extension FieldFormat<[[NodeName]]> {
+    static let nodeLists = FieldFormat(
+        read: { reader, name throws(DocumentError) in try reader.decode(name) },
+        write: { .array($0.map(JSONValue.nodes)) },
+        schema: FieldFormat<[[String]]>.textLists.schema
     )
 }
 

@@ -1,3 +1,5 @@
+import Supervision
+
 /// An attempt of one node to open a TCP connection to another node, which has failed.
 package struct FailedDial: Equatable, Sendable {
     package enum Outcome: String, CaseIterable, Sendable {
@@ -11,15 +13,15 @@ package struct FailedDial: Equatable, Sendable {
 
     /// RFC 3339 in UTC, with microseconds.
     package var time: String
-    package var from: String
-    package var to: String
+    package var from: NodeName
+    package var to: NodeName
     /// The address as the program has given it.
     package var address: String
     package var outcome: Outcome
     /// How many attempts the entry stands for: more than 1 if the node has tried again at once.
     package var count: Int
 
-    package init(time: String, from: String, to: String, address: String, outcome: Outcome, count: Int) {
+    package init(time: String, from: NodeName, to: NodeName, address: String, outcome: Outcome, count: Int) {
         self.time = time
         self.from = from
         self.to = to
@@ -30,12 +32,14 @@ package struct FailedDial: Equatable, Sendable {
 }
 
 extension FailedDial: APIDocument {
-    package static var blank: Self { FailedDial(time: "", from: "", to: "", address: "", outcome: .refused, count: 1) }
+    package static var blank: Self {
+        FailedDial(time: "", from: .first, to: .first, address: "", outcome: .refused, count: 1)
+    }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("time", &time, .time)
-        fields.required("from", &from, .text)
-        fields.required("to", &to, .text)
+        fields.required("from", &from, .node)
+        fields.required("to", &to, .node)
         fields.required("address", &address, .text)
         fields.required("outcome", &outcome, .word())
         fields.required("count", &count, .count)

@@ -4,7 +4,7 @@ import Supervision
 package struct Comparison: Equatable, Sendable {
     /// Each list has keys of cluster.yaml, such as `env.LOG_LEVEL`, names of programs, and paths of files.
     package struct Node: Equatable, Sendable {
-        package var name: String
+        package var name: NodeName
         package var role: String?
         package var isJob = false
         /// Nil for a server.
@@ -29,7 +29,7 @@ package struct Comparison: Equatable, Sendable {
         /// When its process started, in milliseconds since 1970, if it may depend on files that ``Comparison/paths`` lacks.
         package var guessedSince: Int?
 
-        package init(name: String) {
+        package init(name: NodeName) {
             self.name = name
         }
     }
@@ -112,10 +112,10 @@ extension Comparison: APIDocument {
 }
 
 extension Comparison.Node: APIDocument {
-    package static var blank: Self { Self(name: "") }
+    package static var blank: Self { Self(name: .first) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
-        fields.required("name", &name, .text)
+        fields.required("name", &name, .node)
         fields.required("out_of_date", &outOfDate, .texts)
         fields.required("changed", &changed, .texts)
         fields.required("kept", &kept, .texts)

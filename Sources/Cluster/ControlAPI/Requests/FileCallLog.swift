@@ -1,15 +1,17 @@
+import Supervision
+
 /// Lists the nodes' calls on files in their order, with the real names.
 ///
 /// A busy node makes thousands of calls a second, and they must not crowd out a rare one. So the log keeps only the first
 /// few calls on each file, and only the first few files whose names have the same layout.
 package struct FileCallLog: Sendable {
     package struct Entry: Equatable, Sendable {
-        package private(set) var node: String
+        package private(set) var node: NodeName
         package private(set) var call: FileCall
         /// In microseconds since 1970.
         package private(set) var time: Int64
 
-        package init(_ call: FileCall, of node: String, at time: Int64) {
+        package init(_ call: FileCall, of node: NodeName, at time: Int64) {
             self.node = node
             self.call = call
             self.time = time
@@ -17,7 +19,7 @@ package struct FileCallLog: Sendable {
     }
 
     private struct Group: Hashable {
-        let node: String
+        let node: NodeName
         let operation: FileCall.Operation
         let isNewName: Bool
         /// The length of each part of the path; negative if the part has a digit.
@@ -64,13 +66,13 @@ package struct FileCallLog: Sendable {
 }
 
 extension FileCallLog.Entry: APIDocument {
-    package static var blank: Self { Self(FileCall(.create, of: ""), of: "", at: 0) }
+    package static var blank: Self { Self(FileCall(.create, of: ""), of: .first, at: 0) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         var operation = call.operation
         var file = call.file
         var newFile = call.newFile
-        fields.required("node", &node, .text)
+        fields.required("node", &node, .node)
         fields.required("call", &operation, .fileOperation)
         fields.required("file", &file, .text)
         fields.nullable("new_file", &newFile, .text)

@@ -1,10 +1,12 @@
+import Supervision
+
 /// The body of `PUT /v1/copy/command`: a command that some nodes run in place of `worker.command`.
 package struct OtherCommand: Equatable, Sendable {
     package private(set) var command: [String]
     /// The names of the nodes, which need not exist yet.
-    package private(set) var nodes: [String]
+    package private(set) var nodes: [NodeName]
 
-    package init(_ command: [String], for nodes: [String]) {
+    package init(_ command: [String], for nodes: [NodeName]) {
         self.command = command
         self.nodes = nodes
     }
@@ -16,7 +18,7 @@ extension OtherCommand: APIDocument {
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("command", &command, .texts)
-        fields.required("nodes", &nodes, .texts)
+        fields.required("nodes", &nodes, .nodes)
         fields.check(!command.isEmpty, "command", expected: "a program and its arguments")
     }
 }

@@ -1,14 +1,15 @@
 import Basics
 import JSON
+import Supervision
 
 /// The answer to `POST /v1/power/cut`.
 package struct PowerCutResult: Equatable, Sendable {
-    package var nodes: [String]
+    package var nodes: [NodeName]
     package var losses: [FileLoss] = []
     /// A sentence for each file or node that has lost nothing only because the supervisor could not follow it.
     package var notes: [Sentence] = []
 
-    package init(nodes: [String]) {
+    package init(nodes: [NodeName]) {
         self.nodes = nodes
     }
 }
@@ -17,7 +18,7 @@ extension PowerCutResult: APIDocument {
     package static var blank: Self { PowerCutResult(nodes: []) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
-        fields.required("nodes", &nodes, .texts)
+        fields.required("nodes", &nodes, .nodes)
         fields.required("lost", &losses, .objects())
         fields.required("notes", &notes, .sentences)
         fields.optional("labelled_notes", &notes.labelledTexts, .texts)
@@ -68,7 +69,7 @@ package struct FileLoss: Equatable, Sendable {
         }
     }
 
-    package private(set) var node: String
+    package private(set) var node: NodeName
     /// Relative to the cluster's directory.
     package private(set) var file: String
     /// The first byte that was lost, and how many were from there on. They need not be contiguous.
@@ -83,7 +84,7 @@ package struct FileLoss: Equatable, Sendable {
     /// Nil unless some of the sectors that were changed in place have stayed.
     package var sectors: Sectors?
 
-    package init(node: String, file: String, offset: Int, bytes: Int, isTorn: Bool, text: String?) {
+    package init(node: NodeName, file: String, offset: Int, bytes: Int, isTorn: Bool, text: String?) {
         self.node = node
         self.file = file
         self.offset = offset
@@ -123,10 +124,10 @@ package struct FileLoss: Equatable, Sendable {
 }
 
 extension FileLoss: APIDocument {
-    package static var blank: Self { FileLoss(node: "", file: "", offset: 0, bytes: 0, isTorn: false, text: nil) }
+    package static var blank: Self { FileLoss(node: .first, file: "", offset: 0, bytes: 0, isTorn: false, text: nil) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
-        fields.required("node", &node, .text)
+        fields.required("node", &node, .node)
         fields.required("file", &file, .text)
         fields.required("offset", &offset, .largeCount)
         fields.required("bytes", &bytes, .largeCount)

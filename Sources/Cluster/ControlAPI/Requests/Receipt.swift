@@ -1,15 +1,16 @@
 import JSON
+import Supervision
 
 /// The response to `POST /v1/transactions`: a transaction, and the node that has it.
 package struct Receipt: Equatable, Sendable {
     package private(set) var id: String
-    package private(set) var node: String
+    package private(set) var node: NodeName
     /// Whether the node has said that it had the transaction before.
     package private(set) var isDuplicate: Bool
     /// The body of the node's reply, if it was sent a request of Maelstrom's protocol.
     package private(set) var reply: JSONValue?
 
-    package init(id: String, node: String, isDuplicate: Bool = false, reply: JSONValue? = nil) {
+    package init(id: String, node: NodeName, isDuplicate: Bool = false, reply: JSONValue? = nil) {
         self.id = id
         self.node = node
         self.isDuplicate = isDuplicate
@@ -18,11 +19,11 @@ package struct Receipt: Equatable, Sendable {
 }
 
 extension Receipt: APIDocument {
-    package static var blank: Self { Receipt(id: "", node: "") }
+    package static var blank: Self { Receipt(id: "", node: .first) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("id", &id, .text)
-        fields.required("node", &node, .text)
+        fields.required("node", &node, .node)
         fields.optional("duplicate", &isDuplicate, .flag, default: false)
         fields.verbatim("reply", &reply)
     }

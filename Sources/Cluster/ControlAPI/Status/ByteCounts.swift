@@ -30,7 +30,7 @@ package struct PeerTraffic: Codable, Equatable, Sendable {
     package var peerCount: Int { counts.count }
 
     /// The peers' names, ordered by node number.
-    package var peers: [String] { counts.keys.sorted(by: NodePair.isBefore) }
+    package var peers: [String] { counts.keys.sorted(by: String.areInNumberOrder) }
 
     package var total: ByteCounts { counts.values.reduce(into: ByteCounts()) { $0.add($1) } }
 }

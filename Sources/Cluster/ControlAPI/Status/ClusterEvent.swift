@@ -41,7 +41,7 @@ package struct ClusterEvent: Equatable, Sendable {
     /// Nil for most events.
     package var code: Code?
     /// The node concerned.
-    package var node: String?
+    package var node: NodeName?
     package var message: Sentence
     package var state: NodeState?
     /// Whether the node is a job that has succeeded.
@@ -49,7 +49,7 @@ package struct ClusterEvent: Equatable, Sendable {
     /// Only with ``Kind/mesh``.
     package var mesh: MeshProgress?
     /// The groups of the partition that now holds, empty without one. Only with ``Kind/faults``.
-    package var partition: [[String]]?
+    package var partition: [[NodeName]]?
     /// Why the node's process has exited although nobody asked it to: the program's own reason, or else its exit status.
     /// Exactly one event has it for each such exit.
     package var crash: Sentence?
@@ -93,12 +93,12 @@ package struct ClusterEvent: Equatable, Sendable {
         time: String,
         kind: Kind,
         code: Code? = nil,
-        node: String? = nil,
+        node: NodeName? = nil,
         message: Sentence,
         state: NodeState? = nil,
         isDone: Bool = false,
         mesh: MeshProgress? = nil,
-        partition: [[String]]? = nil,
+        partition: [[NodeName]]? = nil,
         crash: Sentence? = nil,
         exit: Exit? = nil,
         mistake: Mistake? = nil,
@@ -122,7 +122,9 @@ package struct ClusterEvent: Equatable, Sendable {
 
     /// The plain message without the name of ``node`` at its start, such as `: paused`; nil if it begins otherwise.
     package var messageAfterNode: Substring? {
-        guard let node, let rest = message.plain[...].behind(node), rest.first?.isNumber != true else { return nil }
+        guard let node, let rest = message.plain[...].behind(node.text), rest.first?.isNumber != true else {
+            return nil
+        }
         return rest
     }
 
@@ -142,10 +144,10 @@ extension ClusterEvent: APIDocument {
         fields.required("message", &message, .sentence)
         fields.optional("labelled_message", &message.labelledText, .text)
         fields.optional("code", &code, .wordIfKnown(), default: nil)
-        fields.optional("node", &node, .text)
+        fields.optional("node", &node, .node)
         fields.optional("state", &state, .stateIfKnown, default: nil)
         fields.optional("mesh", &mesh, .object(named: "MeshProgress"))
-        fields.optional("partition", &partition, .textLists)
+        fields.optional("partition", &partition, .nodeLists)
         fields.optional("done", &isDone, .flag, default: false)
         fields.optional("crash", &crash, .sentence)
         fields.optional("labelled_crash", &crash.labelledText, .text)

@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import Supervision
 
 /// The latest crashes of a node that gets ready each time, and whose present process has not yet outlasted them.
 package struct CrashLoop: Equatable, Sendable {
@@ -25,21 +26,22 @@ extension CrashLoop: APIDocument {
     }
 }
 
-extension FieldFormat<[String: CrashLoop]> {
+extension FieldFormat<[NodeName: CrashLoop]> {
     /// An object with a field for each node, ordered by name.
     static let crashLoops = FieldFormat(
         read: { reader, name throws(DocumentError) in
             let object = try reader.object(name)
-            var loops: [String: CrashLoop] = [:]
+            var loops: [NodeName: CrashLoop] = [:]
             for node in object.names {
-                loops[node] = try CrashLoop(try object.object(node))
+                guard let name = NodeName(text: node) else { throw object.bad(node, "the name of a node") }
+                loops[name] = try CrashLoop(try object.object(node))
             }
             return loops
         },
         write: { loops in
             var object = JSONObject()
             for (node, loop) in loops.sorted(on: \.key) {
-                object[node] = loop.json
+                object[node.text] = loop.json
             }
             return .object(object)
         },

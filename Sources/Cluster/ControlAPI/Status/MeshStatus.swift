@@ -1,4 +1,5 @@
 import JSON
+import Supervision
 
 /// The state of the mesh.
 package struct MeshStatus: Equatable, Sendable {
@@ -31,7 +32,7 @@ package struct MeshStatus: Equatable, Sendable {
     /// The links that an exit or a fault has ended, if a formed mesh has been split since then.
     package var lostLinks: [NodePair] = []
     /// The nodes that crash again after each start, although they get ready.
-    package var crashLoops: [String: CrashLoop] = [:]
+    package var crashLoops: [NodeName: CrashLoop] = [:]
 
     package init(
         isFormed: Bool,
@@ -97,9 +98,8 @@ extension MeshStatus: APIDocument {
 
 extension FieldFormat<[NodePair]> {
     /// An array such as `[["node-1", "node-2"]]`.
-    fileprivate static let nodePairs = FieldFormat(
-        read: { reader, name throws(DocumentError) in try reader.pairs(name).map { NodePair($0[0], $0[1]) } },
-        write: { pairs in .array(pairs.map { .strings([$0.first, $0.second]) }) },
-        schema: FieldFormat<[[String]]>.textLists.schema
+    fileprivate static let nodePairs: Self = FieldFormat<[[NodeName]]>.nodeLists.converted(
+        read: { lists in lists.filter { $0.count == 2 }.map { NodePair($0[0], $0[1]) } },
+        write: { pairs in pairs.map { [$0.first, $0.second] } }
     )
 }

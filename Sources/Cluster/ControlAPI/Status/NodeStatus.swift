@@ -4,8 +4,7 @@ import Supervision
 /// One node in ``ClusterStatus``.
 package struct NodeStatus: Equatable, Sendable {
     /// `node-3`.
-    package var name: String
-    package var number: Int
+    package var name: NodeName
     /// The node's role, and its number within that; nil in a cluster without roles.
     package var role: String?
     package var index: Int?
@@ -73,7 +72,7 @@ package struct NodeStatus: Equatable, Sendable {
     /// Why the node has failed, is not ready yet or cannot be reached; nil if all is well, or if the reason is unknown.
     package var reason: Sentence?
     /// The nodes of earlier roles for which this one waits before it starts.
-    package var waitsFor: [String] = []
+    package var waitsFor: [NodeName] = []
     /// Whether the start is overdue for no known cause, so that ``reason`` names nothing to fix.
     package var isSlowToStart = false
     /// The files that the latest requested start has taken over from the template, because they had changed there.
@@ -94,9 +93,8 @@ package struct NodeStatus: Equatable, Sendable {
     /// The faults of the node itself. Those of its links are in ``MeshStatus/faults``.
     package var faults = NodeFaults()
 
-    package init(name: String, number: Int, state: NodeState, port: Int, isPublic: Bool, directory: String) {
+    package init(name: NodeName, state: NodeState, port: Int, isPublic: Bool, directory: String) {
         self.name = name
-        self.number = number
         self.state = state
         self.port = port
         self.isPublic = isPublic
@@ -117,11 +115,12 @@ package struct NodeStatus: Equatable, Sendable {
 
 extension NodeStatus: APIDocument {
     package static var blank: Self {
-        NodeStatus(name: "", number: 0, state: .created, port: 0, isPublic: false, directory: "")
+        NodeStatus(name: .first, state: .created, port: 0, isPublic: false, directory: "")
     }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
-        fields.required("name", &name, .text)
+        fields.required("name", &name, .node)
+        var number = name.number
         fields.required("number", &number, .count)
         fields.required("state", &state, .nodeState)
         fields.nullable("pid", &pid, .count)
@@ -163,7 +162,7 @@ extension NodeStatus: APIDocument {
         fields.optional("pending", &isPending, .flag, default: false)
         fields.optional("edited", &edited, .texts, default: [])
         fields.optional("published", &published, .publishedPorts, default: [:])
-        fields.optional("waits_for", &waitsFor, .texts, default: [])
+        fields.optional("waits_for", &waitsFor, .nodes, default: [])
         fields.optional("catching_up_to", &catchingUpTo, .count)
         fields.optional("problems", &problems, .texts, default: [])
         fields.optional("slow_start", &isSlowToStart, .flag, default: false)

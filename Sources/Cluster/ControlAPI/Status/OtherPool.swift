@@ -1,3 +1,5 @@
+import Supervision
+
 /// A place outside the ready nodes that may have transactions which those lack.
 package struct OtherPool: Equatable, Sendable {
     package enum Place: String, CaseIterable, Sendable {
@@ -11,7 +13,7 @@ package struct OtherPool: Equatable, Sendable {
 
     package private(set) var place: Place
     /// The node whose pool it is, or was.
-    package private(set) var node: String
+    package private(set) var node: NodeName
     /// How many transactions the node was last seen with; nil if that is unknown.
     package private(set) var transactions: Int?
     /// The path of a kept file.
@@ -19,7 +21,7 @@ package struct OtherPool: Equatable, Sendable {
     /// What this means and what to do, for people.
     package private(set) var note: Sentence
 
-    package init(_ place: Place, of node: String, transactions: Int? = nil, path: String? = nil, note: Sentence) {
+    package init(_ place: Place, of node: NodeName, transactions: Int? = nil, path: String? = nil, note: Sentence) {
         self.place = place
         self.node = node
         self.transactions = transactions
@@ -29,11 +31,11 @@ package struct OtherPool: Equatable, Sendable {
 }
 
 extension OtherPool: APIDocument {
-    package static var blank: Self { OtherPool(.handover, of: "", note: "") }
+    package static var blank: Self { OtherPool(.handover, of: .first, note: "") }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("place", &place, .word())
-        fields.required("node", &node, .text)
+        fields.required("node", &node, .node)
         fields.required("note", &note, .sentence)
         fields.optional("labelled_note", &note.labelledText, .text)
         fields.optional("transactions", &transactions, .count)

@@ -3,7 +3,7 @@ import Supervision
 
 /// A node, as far as ``Advice`` has to know it.
 package protocol AdvisedNode {
-    var name: String { get }
+    var name: NodeName { get }
     var role: String? { get }
     var isJob: Bool { get }
     /// Nil for a server.
@@ -140,8 +140,8 @@ package struct Advice {
     }
 
     /// Removes a node by its bare number, for a caller that knows nothing else about it.
-    package static func remove(number: Int) -> Advice {
-        Advice(command: "supervisor remove \(number)", consequences: ["deletes the node's data"])
+    package static func remove(_ node: NodeName) -> Advice {
+        Advice(command: "supervisor remove \(node.number)", consequences: ["deletes the node's data"])
     }
 
     /// Deletes all nodes of a cluster.

@@ -19,6 +19,6 @@ package enum JobReason: Equatable {
             case .always: ", because it has `job: always`"
             case .newRole(let role): " again, because \(role) starts with a new folder"
             }
-        return "running the job `\(job.role ?? job.name)`\(clause)"
+        return "running the job `\(job.role ?? job.name.text)`\(clause)"
     }
 }

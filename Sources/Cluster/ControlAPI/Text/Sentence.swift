@@ -1,4 +1,5 @@
 import Basics
+import Supervision
 
 /// Text for people that may name nodes.
 ///
@@ -19,7 +20,8 @@ package struct Sentence: Sendable {
 
         var plain: String {
             switch self {
-            case .part(.text(let text)), .part(.node(let text)), .phrase(let text, _): text
+            case .part(.text(let text)), .phrase(let text, _): text
+            case .part(.node(let name)): name.text
             }
         }
 
@@ -108,7 +110,7 @@ package struct Sentence: Sendable {
 
     /// Returns a copy in which each node is replaced by the result of `replacement`. The function is called for the
     /// nodes in the order in which they appear. Nodes inside a phrase, such as a range of nodes, are not replaced.
-    package func replacingNodes(with replacement: (_ node: String) -> Sentence) -> Sentence {
+    package func replacingNodes(with replacement: (_ node: NodeName) -> Sentence) -> Sentence {
         guard namesNodes else { return self }
         let sentences = allPieces.map { piece in
             if case .part(.node(let name)) = piece { replacement(name) } else { Sentence(pieces: [piece]) }
@@ -149,8 +151,10 @@ extension Sentence: ExpressibleByStringInterpolation {
         package mutating func appendInterpolation(_ sentence: Sentence) { parts.append(sentence) }
         package mutating func appendInterpolation(_ error: APIError) { parts.append(error.message) }
 
-        /// Names one node, given as `node-3`.
-        package mutating func appendInterpolation(node name: String) { parts.append(.node(name)) }
+        /// Names one node.
+        package mutating func appendInterpolation(node name: NodeName) { parts.append(.node(name)) }
+
+        package mutating func appendInterpolation(node text: String) { parts.append(.node(text)) }
     }
 
     package init(stringLiteral text: String) {
@@ -161,18 +165,21 @@ extension Sentence: ExpressibleByStringInterpolation {
         self.init(joining: stringInterpolation.parts)
     }
 
-    /// Names one node, given as `node-3`.
-    package static func node(_ name: String) -> Sentence {
+    /// Names one node.
+    package static func node(_ name: NodeName) -> Sentence {
         Sentence(parts: [.node(name)])
     }
 
+    /// Names a node of a history, or an end of a message. Such a text need not be the name of one of our nodes.
+    package static func node(_ text: String) -> Sentence { NodeName(text: text).map(node) ?? Sentence(text) }
+
     /// Returns the possessive form of a node's name, such as `node-3's`.
-    package static func possessive(of name: String) -> Sentence {
+    package static func possessive(of name: NodeName) -> Sentence {
         Sentence { "\($0.label(of: name))'s" }
     }
 
     /// Names one node with its role, as in `node-3 (web)`. The labelled text has only the label, which implies the role.
-    package static func node(_ name: String, role: String?) -> Sentence {
+    package static func node(_ name: NodeName, role: String?) -> Sentence {
         guard let role else { return .node(name) }
         let plain = "\(name) (\(role))"
         return Sentence(plain: plain) { $0.role(of: name) == nil ? plain : $0.label(of: name) }

@@ -1,4 +1,5 @@
 import JSON
+import Supervision
 
 /// A part of a ``Sentence``: some text, or a node.
 ///
@@ -6,17 +7,16 @@ import JSON
 /// the labels in without searching the text.
 package enum SentencePart: Codable, Hashable, Sendable {
     case text(String)
-    /// A node, given as `node-3`.
-    case node(String)
+    case node(NodeName)
 
     package init(_ fields: FieldReader) throws(DocumentError) {
-        self = fields.has("node") ? .node(try fields.string("node")) : .text(try fields.string("text"))
+        self = fields.has("node") ? .node(try fields.node("node")) : .text(try fields.string("text"))
     }
 
     package var json: JSONValue {
         switch self {
         case .text(let text): ["text": .string(text)]
-        case .node(let name): ["node": .string(name)]
+        case .node(let name): ["node": .node(name)]
         }
     }
 

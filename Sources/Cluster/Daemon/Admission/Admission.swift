@@ -76,7 +76,7 @@ package struct Admission<Candidate: AdmissionCandidate> {
     /// `job: always` is treated as if it had not run yet, because `up` may start it while its store recovers from a crash.
     package func awaited(by node: Candidate) -> [Candidate] {
         if node.wanted.prerequisites.isEmpty { return [] }
-        let companions = pendingSteps.starts(awaitedBy: node.wanted.number)
+        let companions = pendingSteps.starts(awaitedBy: node.wanted.name)
         let hasRun = node.hasRun && node.wanted.job != .always
         if hasRun, companions.isEmpty { return [] }
         let earlier = nodes.filter { node.wanted.comesAfter($0.wanted) }
@@ -90,8 +90,8 @@ package struct Admission<Candidate: AdmissionCandidate> {
             // other member, because the job would then have no store to work on.
             if holdsBack(other) { return node.wanted.isJob && !hasMembers(inRoleOf: other) }
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
-            if pendingSteps.action(for: node.wanted.number) != nil, other.state == .ready { return false }
-            if companions.contains(other.wanted.number) { return !staysReady(other) }
+            if pendingSteps.action(for: node.wanted.name) != nil, other.state == .ready { return false }
+            if companions.contains(other.wanted.name) { return !staysReady(other) }
             if other.wanted.isJob { return !hasRun && !other.isDone }
             return !hasRun && [.created, .starting, .backoff].contains(other.state)
         }
@@ -99,7 +99,7 @@ package struct Admission<Candidate: AdmissionCandidate> {
 
     /// Whether a node is ready or done, and no request is about to stop it.
     func staysReady(_ node: Candidate) -> Bool {
-        node.isReadyOrDone && pendingSteps.action(for: node.wanted.number) == nil
+        node.isReadyOrDone && pendingSteps.action(for: node.wanted.name) == nil
     }
 
     func role(of node: Candidate) -> [Candidate] { nodes.filter { $0.wanted.role?.name == node.wanted.role?.name } }
@@ -116,18 +116,18 @@ package struct Admission<Candidate: AdmissionCandidate> {
         let condition = node.startCondition
         if node.wanted.awaitsID || holdsBack(node) || condition == .freePort { return .wait }
         if awaitsSetup(node) || !awaited(by: node).isEmpty { return .wait }
-        let number = node.wanted.number
+        let name = node.wanted.name
         if node.wanted.mesh.start == .inTurn {
             if node.skipsTurn { return .start }
-            let earlier = nodes.prefix { $0.wanted.number != number }.filter { !$0.wanted.isJob }
+            let earlier = nodes.prefix { $0.wanted.name != name }.filter { !$0.wanted.isJob }
             return earlier.contains { isComing($0) || $0.state == .backoff } ? .wait : .start
         }
         guard condition == .knownPeer else { return .start }
         let seeds = node.wanted.mesh.knownPeers.compactMap { seed in
-            nodes.first { $0.wanted.number == seed && $0.wanted.canBeKnownPeer }
+            nodes.first { $0.wanted.name == seed && $0.wanted.canBeKnownPeer }
         }
-        if seeds.contains(where: { $0.wanted.number != number && $0.state == .ready }) { return .start }
-        let coming = seeds.prefix { $0.wanted.number != number }.filter(isComing)
+        if seeds.contains(where: { $0.wanted.name != name && $0.state == .ready }) { return .start }
+        let coming = seeds.prefix { $0.wanted.name != name }.filter(isComing)
         if coming.isEmpty { return .start }
         // Without `health.ready` or reports, a node that serves its port is ready.
         return node.wanted.readiness != nil || node.wanted.worker.reports ? .startIfListening(coming) : .wait
@@ -136,7 +136,7 @@ package struct Admission<Candidate: AdmissionCandidate> {
     /// Returns the hook that is due, apart from `init`, `setup` and `removed`. No other may be running.
     ///
     /// - Parameter failed: the names of the nodes whose hooks have failed, and are not to be tried again yet.
-    func nextHook(failed: some Collection<String>) -> Hook? {
+    func nextHook(failed: some Collection<NodeName>) -> Hook? {
         guard let first = nodes.first(where: { $0.membership != .member }) else { return nil }
         let founders = nodes.filter { $0.membership != .member && awaitsHookOfRole($0) }
         for node in founders where node.isReadyOrDone {

@@ -180,7 +180,7 @@ package final class ChangeReporter {
     private func affects(_ key: String, anyOf nodes: [Node]) -> Bool {
         let parts = key.split(separator: ".").map(String.init)
         guard parts.count > 1, ["roles", "overrides"].contains(parts[0]) else { return true }
-        return nodes.contains { $0.role == parts[1] || $0.name == parts[1] }
+        return nodes.contains { $0.role == parts[1] || $0.name.text == parts[1] }
     }
 
     private func configurationInUse(by node: Node) -> LoadedConfiguration {

@@ -66,9 +66,9 @@ struct ConfigurationReader {
             )
         }
         // Nodes that kept their ports would dial the old ports of the others, and might hold their new ones.
-        let chosenNumbers = Set(chosen.map(\.number))
+        let chosenNames = Set(chosen.map(\.name))
         let leftBehind = nodes.all.filter { node in
-            !chosenNumbers.contains(node.number) && latest.settings(for: node).leavesPorts(of: node.wanted)
+            !chosenNames.contains(node.name) && latest.settings(for: node).leavesPorts(of: node.wanted)
         }
         if leftBehind.isEmpty { return }
         let problem: Sentence = "the ports of \(nodes: leftBehind.map(\.name)) have changed in \(layout.configName)"

@@ -24,7 +24,7 @@ package final class DeletedNodes {
         DaemonLog.noting {
             for node in candidates where !isDeleted(node) {
                 guard try store.isLost(node.stored, inUseBy: node.process?.pid) else { continue }
-                seats.append((node.number, node.wanted.role))
+                seats.append((node.name, node.wanted.role))
                 let message: Sentence = "\(node: node.name): its folder was deleted; `supervisor up` makes it again"
                 events.record(.nodeState, code: .folderDeleted, node: node.name, message: message)
                 // The removal must not delete a new folder that has taken the name meanwhile.
@@ -36,8 +36,8 @@ package final class DeletedNodes {
 
     /// Forgets the nodes that have been made again.
     func forget(_ new: [Node]) {
-        seats.removeAll { seat in new.contains { $0.number == seat.number } }
+        seats.removeAll { seat in new.contains { $0.name == seat.name } }
     }
 
-    private func isDeleted(_ node: Node) -> Bool { seats.contains { $0.number == node.number } }
+    private func isDeleted(_ node: Node) -> Bool { seats.contains { $0.name == node.name } }
 }

@@ -40,7 +40,7 @@ struct FactFinder {
         try noteOnceJobs(in: &facts, for: request, latest)
 
         if request.additions != nil {
-            facts.folders = try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan)
+            facts.folders = try store.survey(besides: Set(nodes.all.map(\.name)), by: latest.plan)
             facts.directory = layout.directory
             facts.configFile = layout.configFile
             facts.deleted = deleted.seats
@@ -53,12 +53,12 @@ struct FactFinder {
         if facts.new.createsCluster { facts.oldData = OldData.search(among: facts.new.all, in: layout) }
 
         let diffs = try compareNodes(with: latest, for: request, facts) + compareFolders(for: request, facts)
-        facts.diffs = Dictionary(diffs.map { ($0.wanted.number, $0) }) { first, _ in first }
+        facts.diffs = Dictionary(diffs.map { ($0.wanted.name, $0) }) { first, _ in first }
         return (facts, latest)
     }
 
     private func describe(_ node: Node) -> ExistingNode {
-        let state = nodes.pendingSteps.action(for: node.number) == nil ? node.state : .stopping
+        let state = nodes.pendingSteps.action(for: node.name) == nil ? node.state : .stopping
         var facts = ExistingNode(node.wanted, earlier: node.settings, state, nodes.activity(of: node))
         facts.membership = node.membership
         facts.hasProcess = node.hasProcess
@@ -75,7 +75,7 @@ struct FactFinder {
     private func changeable(in facts: ClusterFacts) -> [Node] { nodes(in: facts, where: \.isChangeable) }
 
     private func nodes(in facts: ClusterFacts, where isChosen: (ExistingNode) -> Bool) -> [Node] {
-        facts.nodes.filter(isChosen).compactMap { nodes[number: $0.number] }
+        facts.nodes.filter(isChosen).compactMap { nodes[$0.name] }
     }
 
     /// Reads cluster.yaml, and notes its settings for the nodes that the request may change.
@@ -103,7 +103,7 @@ struct FactFinder {
         throws(APIError)
     {
         let jobs = facts.nodes.enumerated().filter { _, node in
-            node.jobKind == .always && request.named[node.number] == nil && request.mayRun(node, in: facts.cluster)
+            node.jobKind == .always && request.named[node.name] == nil && request.mayRun(node, in: facts.cluster)
         }
         if jobs.isEmpty { return }
         let file = request.needsClusterFile ? latest : try reader.read()

@@ -24,7 +24,7 @@ struct RoleRenames {
                 let indices = nodes.filter { $0.role == new }.map(\.wanted.role?.index)
                 return earlier.role(named: new) == nil && !members.contains { indices.contains($0.wanted.role?.index) }
             }
-            .map { plan.node(old.number, as: NodeRole($0, index: old.role?.index ?? 1)) }.filter {
+            .map { plan.node(old.name, as: NodeRole($0, index: old.role?.index ?? 1)) }.filter {
                 $0.isJob == old.isJob
             }
             if candidates.isEmpty { continue }

@@ -3,6 +3,7 @@ import ClusterFiles
 import ControlAPI
 import DaemonNetwork
 import Posix
+import Supervision
 import Transport
 import WireModel
 
@@ -22,9 +23,9 @@ package final class Drivers {
     package var socketPath: String
     /// How many requests were submitted to nodes that speak Maelstrom's protocol.
     var pipedRequests = 0
-    private(set) var reporting: [String: ReportingNode] = [:]
-    private var observed: [String: ObservedNode] = [:]
-    private var piped: [String: PipedNode] = [:]
+    private(set) var reporting: [NodeName: ReportingNode] = [:]
+    private var observed: [NodeName: ObservedNode] = [:]
+    private var piped: [NodeName: PipedNode] = [:]
     private var pipeTraffic = PipeTraffic()
     private let maelstrom: MaelstromPlan?
     private let transactionLoop: TransactionLoop
@@ -46,7 +47,7 @@ package final class Drivers {
 
     func make(for node: Node) -> any NodeDriver {
         forget(node.name)
-        func entered<Driver: NodeDriver>(_ driver: Driver, in drivers: inout [String: Driver]) -> Driver {
+        func entered<Driver: NodeDriver>(_ driver: Driver, in drivers: inout [NodeName: Driver]) -> Driver {
             drivers[node.name] = driver
             return driver
         }
@@ -57,7 +58,7 @@ package final class Drivers {
         }
     }
 
-    func forget(_ name: String) {
+    func forget(_ name: NodeName) {
         reporting[name] = nil
         observed[name] = nil
         piped[name] = nil
@@ -94,7 +95,7 @@ package final class Drivers {
         var reader = MessageBatchReader(batch)
         while let entry = try reader.next() {
             guard !entry.header.isLost, entry.type.elementsEqual("TRANSACTION".utf8),
-                let (_, pool) = unproven.first(where: { entry.to.elementsEqual($0.0.utf8) })
+                let (_, pool) = unproven.first(where: { entry.to.elementsEqual($0.0.text.utf8) })
             else { continue }
             pool.transactionReceived(
                 after: .microseconds(entry.header.delayMicroseconds + entry.header.latencyMicroseconds)
@@ -108,7 +109,7 @@ package final class Drivers {
         status.sample = maelstrom.workload.sample(pipedRequests + 1)
         status.pipeTraffic = pipeTraffic
         // The protocol cannot tell a running node that `add` or `remove` has changed the cluster.
-        let members = nodes.all.map(\.number)
+        let members = nodes.all.map(\.name)
         if piped.values.contains(where: { $0.members ?? members != members }) {
             status.notes.append(
                 Advice.restartServers(among: nodes.all).offered(

@@ -20,6 +20,8 @@ final class NodeLink: ConnectionOwner, MemberLink {
     private let connection: Connection
     private let pid: Int32
     private var registration: WorkerRegistration?
+    /// The node that has registered.
+    private var name: NodeName?
     /// Nil before the registration, and once the link is retired.
     private weak var driver: ReportingNode?
     /// Submitted transactions that the program has not answered yet, by request number.
@@ -49,9 +51,9 @@ final class NodeLink: ConnectionOwner, MemberLink {
     func received(_ payload: UnsafeRawBufferPointer, _ kind: MessageKind, on connection: Connection) {
         do {
             let message = kind == .text ? try WorkerMessage(parsing: payload) : nil
-            guard let registration else { return register(message) }
+            guard let name else { return register(message) }
             if let message {
-                try received(message, from: registration.node)
+                try received(message, from: name)
             } else if questions?.take(bytes: payload) != true {
                 try driver?.reported(messages: payload)
             }
@@ -66,20 +68,21 @@ final class NodeLink: ConnectionOwner, MemberLink {
 
     private func register(_ message: WorkerMessage?) {
         guard case .register(let found) = message else { return refuse("the first message has to be a registration") }
-        guard let driver = drivers.reporting[found.node], driver.owns(pid) else {
+        guard let name = NodeName(text: found.node), let driver = drivers.reporting[name], driver.owns(pid) else {
             return refuse("process \(pid) tried to register under a node name that is not its own")
         }
         registration = found
+        self.name = name
         // The link stays open without a driver, because the node would only connect again.
         if driver.needsSameVersion, !found.isCompatible {
             return driver.refuseIncompatibleProgram(version: found.version)
         }
         self.driver = driver
-        if found.isCompatible { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }
+        if found.isCompatible { questions = PoolQuestions(to: name) { [weak self] in self?.send($0) } }
         driver.registered(found, on: self)
     }
 
-    private func received(_ message: WorkerMessage, from name: String) throws(DamagedMessageBatch) {
+    private func received(_ message: WorkerMessage, from name: NodeName) throws(DamagedMessageBatch) {
         switch message {
         case .register: refuse("registered already")
         case .peers(let joined, let left): driver?.reported(joined: joined, left: left)
@@ -105,10 +108,8 @@ final class NodeLink: ConnectionOwner, MemberLink {
         var named = PeerTraffic()
         for peer in counts.peers {
             // A removed node has no entry in `names`, but the bytes that it has exchanged still count.
-            guard let name = drivers.nodes.names[peer] ?? (NodeName.number(ofName: peer) == nil ? nil : peer) else {
-                continue
-            }
-            named[name].add(counts[peer])
+            guard let name = drivers.nodes.names[peer] ?? NodeName(text: peer) else { continue }
+            named[name.text].add(counts[peer])
         }
         traffic.answered(named)
         driver?.answered()
@@ -126,7 +127,7 @@ final class NodeLink: ConnectionOwner, MemberLink {
     }
 
     func ended(_ connection: Connection, _ end: ConnectionEnd) {
-        guard let name = registration?.node else { return }
+        guard let name else { return }
         // This comes first, so that a transaction that is submitted again goes to another node.
         driver?.linkEnded()
         questions?.close()

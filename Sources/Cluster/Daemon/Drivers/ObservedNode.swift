@@ -56,7 +56,7 @@ final class ObservedNode: NodeDriver {
     /// Whether a peer has dialled 127.0.0.1 while the process listened on ::1 only.
     private var hasRefusedDial = false
     /// The peer that has no link because its dial was refused.
-    private var refusedPeer: String?
+    private var refusedPeer: NodeName?
     private var harm = ProbeHarm()
     /// Whether the health probe may have broken an earlier process of this node. If so, the probe stops connecting to
     /// the node.
@@ -129,7 +129,7 @@ final class ObservedNode: NodeDriver {
     var isHealthChecked: Bool { probe != nil && !mayOnlyDial }
 
     func describe(in status: inout NodeStatus) {
-        status.peers = drivers.mesh.peers(of: node)
+        status.peers = drivers.mesh.peers(of: node)?.map(\.text)
         status.transactions = pool?.report?.transactions
         status.hasStoredNothing = pool?.hasStoredNothing ?? false
         let listener = refusedPeer.map(hasNoLink) == true ? ipv6Only : wrongListener
@@ -215,7 +215,7 @@ final class ObservedNode: NodeDriver {
     private func takesDatagrams(at addresses: [SocketAddress]) -> Bool {
         let book = network.book
         return addresses.contains { address in
-            guard hasFoundDatagramPort || book.socket(.udp, at: address)?.node == node.number else { return false }
+            guard hasFoundDatagramPort || book.socket(.udp, at: address)?.node == node.name else { return false }
             // Looking up one socket is cheap, but misses a connected one, and some kernels cannot do it.
             return Datagram.hasReceiver(at: address, from: address) == true
                 || (try? TCPSocket.inode(serving: address, .udp)) != nil
@@ -291,7 +291,7 @@ final class ObservedNode: NodeDriver {
             host: node.services.loopback.hosts == nil ? nil : node.settings.host,
             port: port,
             allowed: node.settings.listeningPorts,
-            outlier: isOutlier ? node.name : nil,
+            outlier: isOutlier ? node.name.text : nil,
             role: node.settings.role?.name
         )
         if sockets.isEmpty, refusal == nil, probe is PortProbe,
@@ -326,7 +326,7 @@ final class ObservedNode: NodeDriver {
         let owners = ProcessTree.isIdle(under: pid) ? members : [ProcessTree.mainProcess(under: pid)]
         if network.intercepts {
             let held = Set(owners.flatMap(TCPSocket.inodes))
-            return network.openSockets(of: node.number).filter { $0.transport == .tcp || $0.origin == .program }
+            return network.openSockets(of: node.name).filter { $0.transport == .tcp || $0.origin == .program }
                 .filter { $0.asked.port == port || held.contains($0.inode) }.map(\.asked)
         }
         guard let (tcp, udp) = try? TCPSocket.addressesServed(by: members),
@@ -338,7 +338,7 @@ final class ObservedNode: NodeDriver {
     }
 
     /// Warns if a peer's dial was refused because the program listens on ::1 only: it is then ready, but out of reach.
-    func refusedDial(at address: SocketAddress, from peer: String) {
+    func refusedDial(at address: SocketAddress, from peer: NodeName) {
         guard let spawn = node.process?.spawn, !hasRefusedDial, node.services.loopback.hosts == nil,
             address.ipFamily == .ipv4, address.port == port,
             (try? AcceptQueue.count(at: .loopbackIPv6(port: port))) != nil, (try? AcceptQueue.count(at: address)) == nil
@@ -355,5 +355,5 @@ final class ObservedNode: NodeDriver {
     private var port: UInt16 { UInt16(clamping: node.settings.port) }
     private var ipv6Only: WrongListener { .address(.loopbackIPv6(port: port)) }
 
-    private func hasNoLink(with peer: String) -> Bool { drivers.mesh.peers(of: node)?.contains(peer) != true }
+    private func hasNoLink(with peer: NodeName) -> Bool { drivers.mesh.peers(of: node)?.contains(peer) != true }
 }

@@ -31,7 +31,7 @@ final class PipedNode: NodeDriver {
     private var streams: Streams?
     private var pid: Int32?
     /// The numbers of the nodes that `init` has named; nil unless the wire process holds the pipes.
-    private(set) var members: [Int]?
+    private(set) var members: [NodeName]?
     private var hasAnsweredInit = false
     private lazy var client = MaelstromClient(of: address, node.loop)
     private lazy var timer = DeadlineTimer(node.loop) { [unowned self] in tick() }
@@ -76,9 +76,9 @@ final class PipedNode: NodeDriver {
     }
 
     private func handOver(_ streams: Streams, of pid: Int32) throws(SystemCallError) {
-        let members = drivers.nodes.visible(to: node).map(\.number)
+        let members = drivers.nodes.visible(to: node).map(\.name)
         let order = PipeOrder(
-            node: node.number,
+            node: node.name,
             pid: Int(pid),
             members: members,
             address: "\(address)",
@@ -147,9 +147,9 @@ final class PipedNode: NodeDriver {
     // MARK: Questions
 
     func describe(in status: inout NodeStatus) {
-        status.peers = drivers.mesh.peers(of: node)
+        status.peers = drivers.mesh.peers(of: node)?.map(\.text)
         status.address = "tcp://localhost:\(node.settings.port)"
-        (status.protocolID, status.reason) = (plan.id(of: node.number), complaint.map { Sentence($0) })
+        (status.protocolID, status.reason) = (plan.id(of: node.name), complaint.map { Sentence($0) })
     }
 
     // The node has no pool, and the wire process answers for its messages.

@@ -55,17 +55,17 @@ final class ReportingNode: NodeDriver {
         guard (try? FileInfo(at: "\(folder)/known-peers.json")) == nil,
             (try? DotEnv.load(from: folder))?["KNOWN_PEERS"] == nil
         else { return nil }
-        let reachable = drivers.nodes.all.filter(\.wanted.canBeKnownPeer).map(\.number)
-        return node.settings.mesh.knownNumbers(of: node.number, reachable: reachable)
-            .compactMap { drivers.nodes[number: $0]?.wanted.address }.joined(separator: ",")
+        let reachable = drivers.nodes.all.filter(\.wanted.canBeKnownPeer).map(\.name)
+        return node.settings.mesh.knownNodes(of: node.name, reachable: reachable)
+            .compactMap { drivers.nodes[$0]?.wanted.address }.joined(separator: ",")
     }
 
     /// Includes the members that the node's files were made among, since its known peers may have been removed by now.
     private var clusterMark: ClusterMark {
         var ports = Set(drivers.nodes.all.map(\.wanted.port))
-        for number in InstalledFiles(in: node.folderPath).roster?.numbers ?? []
-        where drivers.nodes[number: number] == nil {
-            ports.insert(node.configuration.plan.node(number).port)
+        for name in InstalledFiles(in: node.folderPath).roster?.names ?? []
+        where drivers.nodes[name] == nil {
+            ports.insert(node.configuration.plan.node(name).port)
         }
         return ClusterMark(id: drivers.clusterID, ports: node.settings.host == NodeSettings.sharedHost ? ports : [])
     }
@@ -114,7 +114,7 @@ final class ReportingNode: NodeDriver {
             status.rejected = own.rejectedCount
             status.catchingUpTo = own.catchingUpTo
         }
-        if isObserved { status.peers = drivers.mesh.peers(of: node) }
+        if isObserved { status.peers = drivers.mesh.peers(of: node)?.map(\.text) }
         status.reason = program?.portProblem ?? complaint.map { Sentence($0) }
     }
 
@@ -206,11 +206,11 @@ final class ReportingNode: NodeDriver {
         drivers.mesh.change { mesh in
             for peer in left {
                 peers.remove(PeerName(text: peer))
-                mesh.formation.linkClosed(from: node.name, to: peer)
+                if let name = NodeName(text: peer) { mesh.formation.linkClosed(from: node.name, to: name) }
             }
             for peer in joined {
                 peers.insert(PeerName(text: peer))
-                mesh.formation.linkOpened(from: node.name, to: peer)
+                if let name = NodeName(text: peer) { mesh.formation.linkOpened(from: node.name, to: name) }
             }
         }
     }
@@ -222,7 +222,7 @@ final class ReportingNode: NodeDriver {
         var batch = MessageBatch()
         while let entry = try reader.next() {
             guard let receiver = drivers.nodes.names[String(decoding: entry.to, as: UTF8.self)] else { continue }
-            batch.append(entry.header, from: node.name, to: receiver, type: entry.type, text: entry.text)
+            batch.append(entry.header, from: node.name.text, to: receiver.text, type: entry.type, text: entry.text)
         }
         try batch.bytes.span.withUnsafeBytes(drivers.messages.append)
     }
@@ -232,7 +232,7 @@ final class ReportingNode: NodeDriver {
         Array(message.utf8).withUnsafeBytes { text in
             let type = kind.map { Array($0.utf8) } ?? JSONPeek.string("type", in: text).map(Array.init) ?? []
             let header = MessageBatch.Header(microseconds: Timestamp.microsecondsNow(), bytes: text.count)
-            type.withUnsafeBytes { batch.append(header, from: node.name, to: peer, type: $0, text: text) }
+            type.withUnsafeBytes { batch.append(header, from: node.name.text, to: peer, type: $0, text: text) }
         }
         try batch.bytes.span.withUnsafeBytes(reported(messages:))
     }
@@ -262,18 +262,16 @@ final class ReportingNode: NodeDriver {
 private struct PeerName: Comparable, Sendable {
     let text: String
 
-    static func < (left: PeerName, right: PeerName) -> Bool {
-        (left.text.utf8.count, left.text) < (right.text.utf8.count, right.text)
-    }
+    static func < (left: PeerName, right: PeerName) -> Bool { String.areInNumberOrder(left.text, right.text) }
 }
 
 extension NodeRegistry {
     /// Returns the node that has introduced itself to its peers by this name or address, in any spelling.
-    fileprivate func name(ofPeer text: String) -> String? {
+    fileprivate func name(ofPeer text: String) -> NodeName? {
         if let name = names[text] { return name }
         guard let address = try? WebSocketURL(text) else { return nil }
         return all.first { node in
-            let hosts = [node.settings.host, node.name] + (node.settings.role?.hostNames ?? [])
+            let hosts = [node.settings.host, node.name.text] + (node.settings.role?.hostNames ?? [])
             let isOnHost = hosts.contains(address.isLoopback ? NodeSettings.sharedHost : address.host)
             return isOnHost && node.settings.port == address.port
         }?.name

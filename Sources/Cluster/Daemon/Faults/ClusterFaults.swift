@@ -48,7 +48,7 @@ package final class ClusterFaults {
     /// Restores the faults of an earlier daemon, without those of nodes that are gone.
     func restore(_ recorded: Faults) {
         current = recorded
-        for name in recorded.nodes where nodes[name] == nil && name != NodeName.client { current.forget(name) }
+        for name in recorded.nodes where nodes[name] == nil && name != .client { current.forget(name) }
         changed(current)
     }
 
@@ -62,7 +62,7 @@ package final class ClusterFaults {
     }
 
     /// Removes the faults that name a removed node.
-    func forget(_ name: String) {
+    func forget(_ name: NodeName) {
         guard current.nodes.contains(name) else { return }
         let before = current
         current.forget(name)

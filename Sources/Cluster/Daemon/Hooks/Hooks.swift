@@ -32,9 +32,9 @@ package final class Hooks {
     private var jobs: [Job] = []
     private var cancelCommand: (() -> Void)?
     /// Why nodes have not joined, by node. They are tried again when the user starts or adds nodes.
-    private var failures: [String: Sentence] = [:]
+    private var failures: [NodeName: Sentence] = [:]
     /// How far the hook `removed` has come in the nodes that have begun it ahead of their removal.
-    private var departures: [String: Departure] = [:]
+    private var departures: [NodeName: Departure] = [:]
     private let isCopy: Bool
     /// Whether the latest new nodes have begun with the data of earlier ones.
     var mayFindOldData = false
@@ -167,7 +167,7 @@ package final class Hooks {
             while let next = try ids.firstUninitialised(among: pending.map(\.stored)) {
                 let node = pending[next].wanted
                 guard node.hooks.givesIDs else {
-                    if let problem = ids.save(node.name, of: node, among: nodes.wanted) {
+                    if let problem = ids.save(node.name.text, of: node, among: nodes.wanted) {
                         throw APIError(.internalError, "\(node: node.name): \(problem)")
                     }
                     continue

@@ -55,7 +55,7 @@ final class Introductions {
 
     /// Returns another host for each outsider and in each round, so that neither depends on a single node.
     private func host(for outsider: Node, in part: [Node]) -> Node? {
-        part.indices.lazy.map { part[($0 + outsider.number + self.round) % part.count] }
+        part.indices.lazy.map { part[($0 + outsider.name.number + self.round) % part.count] }
             .first { canDial($0, from: outsider) || canDial(outsider, from: $0) }
     }
 

@@ -33,7 +33,7 @@ final class KernelLinks {
     private var checkedAt: Instant?
     /// The duration of the last check.
     private var cost: Duration = .zero
-    private var links: [String: Set<String>] = [:]
+    private var links: [NodeName: Set<NodeName>] = [:]
 
     init(_ mesh: MeshTracker, _ nodes: NodeRegistry, _ book: SocketBook, _ loop: EventLoop) {
         self.mesh = mesh
@@ -97,12 +97,12 @@ final class KernelLinks {
     }
 
     /// Returns the nodes that each node has dialled.
-    private func findLinks() throws(SystemCallError) -> [String: Set<String>] {
-        var targets: [UInt64: String] = [:]
+    private func findLinks() throws(SystemCallError) -> [NodeName: Set<NodeName>] {
+        var targets: [UInt64: NodeName] = [:]
         for socket in try TCPSocket.connected() {
-            targets[socket.inode] = book.node(listeningAt: socket.remote).map(NodeName.name)
+            targets[socket.inode] = book.node(listeningAt: socket.remote)
         }
-        var links: [String: Set<String>] = [:]
+        var links: [NodeName: Set<NodeName>] = [:]
         for node in nodes.all {
             guard let process = node.process, !process.isReaped else { continue }
             let sockets = ProcessTree.members(under: process.pid).flatMap(TCPSocket.inodes)

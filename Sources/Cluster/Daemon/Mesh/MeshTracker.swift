@@ -48,7 +48,7 @@ package final class MeshTracker {
 
     /// Returns the nodes to which a node has connections. Returns nil if it has no process, or if no link has been seen
     /// in the cluster.
-    func peers(of node: Node) -> [String]? {
+    func peers(of node: Node) -> [NodeName]? {
         current.hasHadLinks && node.hasProcess ? current.formation.peers(of: node.name) : nil
     }
 

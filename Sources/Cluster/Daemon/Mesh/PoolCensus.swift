@@ -11,14 +11,14 @@ import Supervision
 package final class PoolCensus {
     /// A removed node's pool on its way to another node, the *heir*.
     final class Handover {
-        fileprivate let node: String
+        fileprivate let node: NodeName
         fileprivate let transactions: Int?
         /// Nil until the removed node has exited.
-        var heir: String?
+        var heir: NodeName?
         /// The file that the heir reads.
         var path: String?
 
-        fileprivate init(of node: String, transactions: Int?) {
+        fileprivate init(of node: NodeName, transactions: Int?) {
             self.node = node
             self.transactions = transactions
         }
@@ -81,12 +81,12 @@ package final class PoolCensus {
 
     private var keptFiles: [OtherPool] {
         let inUse = Set(handovers.compactMap(\.path))
-        return ((try? files.paths()) ?? []).filter { !inUse.contains($0) }.map { path in
+        return ((try? files.paths()) ?? []).filter { !inUse.contains($0) }.compactMap { path in
             let note: Sentence =
                 "the transactions of a removed node were saved in a file, which `down` will delete. "
                 + "If you have not yet sent them to another node, type:\n"
                 + Sentence(RemovedPools.command(toSend: path))
-            return OtherPool(.keptFile, of: RemovedPools.node(ofPoolAt: path), path: path, note: note)
+            return RemovedPools.node(ofPoolAt: path).map { OtherPool(.keptFile, of: $0, path: path, note: note) }
         }
     }
 

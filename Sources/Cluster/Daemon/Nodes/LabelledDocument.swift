@@ -71,7 +71,7 @@ extension NodeStatus: LabelledDocument {
     }
 }
 
-extension NodeNames: LabelledDocument {
+extension AffectedNodes: LabelledDocument {
     package func labelled(with labels: NodeLabels) -> Self {
         var answer = self
         answer.notes = notes.labelled(with: labels)

@@ -9,7 +9,7 @@ extension LifecycleReport {
     }
 
     /// - Parameter missedDeadline: the deadline for which the latest process was killed, if it was.
-    func message(about node: String, at now: Instant, after missedDeadline: String? = nil, refusal: Sentence? = nil)
+    func message(about node: NodeName, at now: Instant, after missedDeadline: String? = nil, refusal: Sentence? = nil)
         -> Sentence
     {
         switch self {

@@ -30,7 +30,6 @@ extension Node {
         let now = loop.now
         var status = NodeStatus(
             name: name,
-            number: number,
             state: state,
             port: settings.port,
             isPublic: settings.isPublic,
@@ -47,7 +46,7 @@ extension Node {
         status.published = settings.published
         status.host = settings.host
         status.nat = settings.place.nat
-        if status.nat != nil { status.gateway = services.loopback.gateways?.host(of: number) }
+        if status.nat != nil { status.gateway = services.loopback.gateways?.host(of: name) }
         status.region = settings.place.region
         status.uplinkBytesPerSecond = settings.place.uplinkBytesPerSecond
         status.downlinkBytesPerSecond = settings.place.downlinkBytesPerSecond
@@ -84,7 +83,7 @@ extension Node {
         guard settings.isJob, case .exited(let status) = lifecycle.failureReason else {
             return lifecycle.failureReason?.text(after: history.missedDeadline, refusal: history.refusal)
         }
-        let job = "the job \(settings.role?.name ?? name)"
+        let job = "the job \(settings.role?.name ?? name.text)"
         return status == .unknown
             ? "\(job) was still running when its daemon exited, so it is unknown whether it succeeded"
             : "\(job) did not succeed (\(status))"
@@ -104,7 +103,6 @@ extension Node {
     var record: NodeRecord {
         let lifecycle = lifecycle.record
         var record = NodeRecord(
-            number: number,
             name: name,
             port: settings.port,
             isPrivateByRequest: wanted.isPrivateByRequest,

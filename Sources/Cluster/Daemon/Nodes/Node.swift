@@ -118,8 +118,7 @@ package final class Node {
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
     }
 
-    package var name: String { wanted.name }
-    package var number: Int { wanted.number }
+    package var name: NodeName { wanted.name }
     package var state: NodeState { lifecycle.state }
     package var process: LatestProcess? { spawner.process }
     package var loop: EventLoop { services.loop }
@@ -137,7 +136,7 @@ package final class Node {
 
     /// Returns where the daemon finds one of the node's ports, in the order in which it should try.
     func addresses(of port: Int) -> [SocketAddress] {
-        services.loopback.actualAddresses(of: number, port: UInt16(clamping: port))
+        services.loopback.actualAddresses(of: name, port: UInt16(clamping: port))
     }
 
     /// Returns the last lines that the latest process has logged. It does not wait for a rotation of the log.

@@ -71,7 +71,7 @@ package struct NodeEnvironment {
         }
         variables.merge(additions.dotEnv) { _, own in own }
         variables.merge(settings.environment) { _, own in own }
-        variables["NODE_ID"] = settings.ownID ?? settings.name
+        variables["NODE_ID"] = settings.ownID ?? settings.name.text
         variables["PUBLIC"] = String(settings.isPublic)
         variables["WEBSOCKET"] = String(settings.usesWebSocket)
         for (name, value) in settings.meshVariables(besides: variables) { variables[name] = value }

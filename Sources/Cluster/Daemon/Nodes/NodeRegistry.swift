@@ -15,7 +15,7 @@ package final class NodeRegistry {
     /// Ordered by number.
     package private(set) var all: [Node] = []
     /// The names of the nodes, by name and by address.
-    private(set) var names: [String: String] = [:]
+    private(set) var names: [String: NodeName] = [:]
     private var knownLabels = NodeLabels()
     private var areLabelsOutdated = false
     /// The options of new nodes.
@@ -34,13 +34,13 @@ package final class NodeRegistry {
     var services: Node.Services?
     var report: (Node, Event) -> Void = { _, _ in }
 
-    /// Returns the node with this name or number.
-    package subscript(name: String) -> Node? { NodeName.number(in: name).flatMap { self[number: $0] } }
-
-    subscript(number number: Int) -> Node? {
+    package subscript(name: NodeName) -> Node? {
         // Numbers begin at 1 and seldom have gaps, so the node is at or shortly before this place.
-        all.prefix(number).last { $0.number == number }
+        all.prefix(name.number).last { $0.name == name }
     }
+
+    /// Returns the node that a request gives as `node-3` or `3`.
+    package subscript(typed word: String) -> Node? { NodeName(typed: word).flatMap { self[$0] } }
 
     var wanted: [NodeSettings] { all.map(\.wanted) }
     package var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp, pendingSteps: pendingSteps) }
@@ -54,8 +54,8 @@ package final class NodeRegistry {
     }
 
     /// The further names of the nodes that have a role.
-    var aliases: [Int: NodeAliases] {
-        Dictionary(uniqueKeysWithValues: all.filter { $0.role != nil }.map { ($0.number, $0.aliases) })
+    var aliases: [NodeName: NodeAliases] {
+        Dictionary(uniqueKeysWithValues: all.filter { $0.role != nil }.map { ($0.name, $0.aliases) })
     }
 
     /// The labels of the nodes. Removed nodes keep theirs for the last events and answers about them.
@@ -90,7 +90,7 @@ package final class NodeRegistry {
             options,
             services
         )
-        all.insert(node, at: all.firstIndex { $0.number > node.number } ?? all.endIndex)
+        all.insert(node, at: all.firstIndex { $0.name > node.name } ?? all.endIndex)
         name(node)
         report(node, .added)
         return node
@@ -106,7 +106,7 @@ package final class NodeRegistry {
     /// Enters the node's name and its present address.
     func name(_ node: Node) {
         aliasesChanged()
-        names[node.name] = node.name
+        names[node.name.text] = node.name
         if node.settings.isPublic, let address = try? WebSocketURL(node.settings.address) {
             names[address.place] = node.name
         }
@@ -120,7 +120,7 @@ package final class NodeRegistry {
         if all.isEmpty { isSetUp = false }
         names = names.filter { gone[$0.value] == nil }
         for node in nodes {
-            pendingSteps.forget(node.number)
+            pendingSteps.forget(node.name)
             report(node, .removed)
         }
     }

@@ -32,7 +32,7 @@ package protocol Platform: AnyObject {
     /// Takes the settings of the cluster as a whole from a new plan.
     func follow(_ plan: ClusterPlan)
     /// Kills the hooks of an earlier daemon, and the processes of nodes that have lost their folders.
-    func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError)
+    func killRemains(of record: ClusterRecord, withoutFolder: [NodeName]) throws(SystemCallError)
     /// Kills the background processes of nodes, hooks and clients. Returns true when none is left.
     func killStrays() -> Bool
     /// Stops watching the logs. A rotation of a log that is kept goes on, and ``isRotatingLogs`` tells of it.

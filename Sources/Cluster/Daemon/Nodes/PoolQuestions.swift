@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Supervision
 
 /// Asks one built-in node about its pool, over its link, and passes each answer to the one who has asked.
 package final class PoolQuestions {
@@ -9,7 +10,7 @@ package final class PoolQuestions {
     /// How many questions the node gets at a time. Its heartbeats wait behind the answers, and each may be large.
     private static let maxUnanswered = 8
 
-    private let node: String
+    private let node: NodeName
     private let send: (SupervisorMessage) -> Void
     private var unsent = FIFOQueue<(question: PoolQuestion, receiver: Receiver)>()
     private var unanswered: [Int: Receiver] = [:]
@@ -19,7 +20,7 @@ package final class PoolQuestions {
     /// Whether the link has ended.
     package private(set) var isClosed = false
 
-    init(to node: String, send: @escaping (SupervisorMessage) -> Void) {
+    init(to node: NodeName, send: @escaping (SupervisorMessage) -> Void) {
         self.node = node
         self.send = send
     }

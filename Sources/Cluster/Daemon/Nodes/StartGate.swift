@@ -62,7 +62,7 @@ package final class StartGate {
         if areMovesOver { moving = [] }
         while let node = exiting.last, node.state != .stopping {
             exiting.removeLast()
-            if exiting.isEmpty { waiting = waiting.sorted(on: \.node.number) }
+            if exiting.isEmpty { waiting = waiting.sorted(on: \.node.name) }
         }
         while let index = waiting.firstIndex(where: { !$0.node.isWanted || mayStart($0.node) }) {
             let (node, id) = waiting.remove(at: index)

@@ -19,7 +19,7 @@ final class StepExecutor {
     func begin(_ action: NodeStep.Action, for chosen: [Node]) { begin(plan(action, for: chosen)) }
 
     func plan(_ action: NodeStep.Action, for chosen: [Node]) -> [NodeStep] {
-        let actions = Dictionary(uniqueKeysWithValues: chosen.map { ($0.number, action) })
+        let actions = Dictionary(uniqueKeysWithValues: chosen.map { ($0.name, action) })
         let subjects = (chosen.count == 1 ? chosen : nodes.all).map {
             NodeStep.Subject(
                 present: $0.settings,
@@ -41,13 +41,13 @@ final class StepExecutor {
     /// Called after each change of a node.
     func carryOutDueSteps() {
         guard nodes.pendingSteps.hasSteps else { return }
-        let ending = Set(nodes.all.lazy.filter(\.isEnding).map(\.number))
+        let ending = Set(nodes.all.lazy.filter(\.isEnding).map(\.name))
         let returning = nodes.all.filter { $0.returnDeadline != nil }
-        let jobs = Set(nodes.all.lazy.filter(\.isRunningJob).map(\.number))
+        let jobs = Set(nodes.all.lazy.filter(\.isRunningJob).map(\.name))
         timer.set(to: returning.compactMap(\.returnDeadline).min() ?? .distantFuture)
-        let steps = nodes.pendingSteps.takeDueSteps(ending: ending, returning: Set(returning.map(\.number)), jobs: jobs)
+        let steps = nodes.pendingSteps.takeDueSteps(ending: ending, returning: Set(returning.map(\.name)), jobs: jobs)
         let due = steps.compactMap { step in
-            nodes[number: step.node].map { (node: $0, action: step.action) }
+            nodes[step.node].map { (node: $0, action: step.action) }
         }
         let held = due.count > 1 ? due.filter { $0.action != .start && $0.node.holdForStop() } : []
         gate.awaitExits(of: held.filter { $0.action == .restart }.map(\.node))
@@ -66,7 +66,7 @@ final class StepExecutor {
 extension NodeRegistry {
     /// Returns what a node is doing. One whose stop is planned counts as stopping already.
     func activity(of node: Node) -> NodeStep.Subject.Activity {
-        if let action = pendingSteps.action(for: node.number) { return action.startsProcess ? .restarting : .stopping }
+        if let action = pendingSteps.action(for: node.name) { return action.startsProcess ? .restarting : .stopping }
         if node.state == .stopping { return node.lifecycle.isRestarting ? .restarting : .stopping }
         return node.lifecycle.process == nil ? .idle : .running
     }

@@ -31,15 +31,15 @@ struct ChangeExecutor {
     /// Executes a plan without waiting for any node, and returns the messages about jobs that the command prints.
     @discardableResult
     func carryOut(_ plan: ChangePlan, from configuration: LoadedConfiguration) throws(APIError) -> [Sentence] {
-        for number in plan.actions.keys + plan.updates.map(\.number) { nodes[number: number]?.clearAppliedChanges() }
+        for name in plan.actions.keys + plan.updates.map(\.name) { nodes[name]?.clearAppliedChanges() }
         try createNodes(of: plan, from: configuration)
         try updateNodes(by: plan, from: configuration)
         let notes = prepareJobsAndHooks(for: plan)
         steps.begin(plan.steps)
         // Mark skipped jobs as done only after the other jobs have been scheduled. Otherwise a role that depends on
         // both kinds could start too early.
-        for number in plan.heldJobs.keys.sorted() where plan.skips(number) {
-            if let job = nodes[number: number], !job.isDone { job.skip() }
+        for name in plan.heldJobs.keys.sorted() where plan.skips(name) {
+            if let job = nodes[name], !job.isDone { job.skip() }
         }
         return notes
     }
@@ -51,7 +51,7 @@ struct ChangeExecutor {
         do throws(APIError) {
             try copier.store.createFolders(for: plan.new, by: configuration.plan) { folders throws(SystemCallError) in
                 new = folders.map {
-                    add($0, from: configuration, isStopped: plan.newStopped.contains($0.node.settings.number))
+                    add($0, from: configuration, isStopped: plan.newStopped.contains($0.node.settings.name))
                 }
                 try saver.saveNow()
             }
@@ -80,17 +80,17 @@ struct ChangeExecutor {
     /// Gives the existing nodes their files and their settings.
     private func updateNodes(by plan: ChangePlan, from configuration: LoadedConfiguration) throws(APIError) {
         let updates = plan.updates.compactMap { update in
-            nodes[number: update.number].map { (node: $0, update: update) }
+            nodes[update.name].map { (node: $0, update: update) }
         }
         try copier.copy(for: updates, from: configuration)
-        for (number, paths) in plan.sparedFiles.sorted(on: \.key) {
-            if let node = nodes[number: number] { try copier.spare(paths, in: node) }
+        for (name, paths) in plan.sparedFiles.sorted(on: \.key) {
+            if let node = nodes[name] { try copier.spare(paths, in: node) }
         }
         let renewed = updates.filter(\.update.hasNewSettings)
         gate.awaitMoves(of: renewed.filter { $1.diff.wanted.leavesPorts(of: $0.settings) }.map(\.node))
         for (node, update) in renewed { node.setWanted(update.diff.wanted, from: configuration) }
         for diff in plan.liveUpdates {
-            nodes[number: diff.wanted.number]?.applyWithoutRestart(diff.wanted, from: configuration)
+            nodes[diff.wanted.name]?.applyWithoutRestart(diff.wanted, from: configuration)
         }
         if plan.appliesClusterFile { parts.applied.current = configuration }
         saver.changed()
@@ -101,7 +101,7 @@ struct ChangeExecutor {
         if parts.copy == nil { nodes.endCreation() }
         if plan.new.createsCluster { nodes.isBeingCreated = true }
         for job in nodes.all where job.jobKind == .once {
-            if let reason = plan.jobs[job.number] { job.setPermit(reason == .requested ? .request : .newCluster) }
+            if let reason = plan.jobs[job.name] { job.setPermit(reason == .requested ? .request : .newCluster) }
         }
         return JobNotes(nodes: nodes, events: parts.events, plan: plan).announce()
     }

@@ -4,6 +4,7 @@ import ClusterFiles
 import ControlAPI
 import Planning
 import Posix
+import Supervision
 
 /// Fits the nodes of a kept cluster to a cluster.yaml that has got or lost its `roles`.
 ///
@@ -36,8 +37,8 @@ extension ClusterRecord {
             }
             let command = earlier[text]?.node(node).worker.command ?? []
             if plan.roles.isEmpty {
-                if !RoleMatch(for: command, among: [plan.node(node.number)]).closest.isEmpty { nodes[place].role = nil }
-            } else if let role = plan.role(fitting: command, of: node.number, beside: nodes.compactMap(\.role)) {
+                if !RoleMatch(for: command, among: [plan.node(node.name)]).closest.isEmpty { nodes[place].role = nil }
+            } else if let role = plan.role(fitting: command, of: node.name, beside: nodes.compactMap(\.role)) {
                 nodes[place].role = role
             } else {
                 throw Self.refusal(of: node, startedWith: command, in: layout)
@@ -73,16 +74,18 @@ extension ClusterPlan {
     /// Returns the role that runs a node's earlier program with the most similar command; nil if that leaves a doubt.
     ///
     /// - Parameter given: the roles that other nodes have got.
-    fileprivate func role(fitting command: [String], of number: Int, beside given: [NodeRole]) -> NodeRole? {
+    fileprivate func role(fitting command: [String], of member: NodeName, beside given: [NodeRole]) -> NodeRole? {
         let candidates: [NodeSettings] = zip(roleNames, roles).compactMap { name, wanted in
             let index = 1 + given.count { $0.name == name }
-            let node = node(number, as: NodeRole(name, index: index))
+            let node = node(member, as: NodeRole(name, index: index))
             // A role with room for fewer nodes was probably not meant for this one.
             return index <= wanted.nodes || roles.count == 1 || node.worker.command == command ? node : nil
         }
         if command.isEmpty, roles.count == 1 { return candidates[0].role }
         let match = RoleMatch(for: command, among: candidates)
         if match.closest.count == 1 { return match.closest[0].role }
-        return match.closest.first { number <= nodes && match.isExact && $0.role?.name == role(of: number)?.name }?.role
+        return match.closest.first {
+            member.number <= nodes && match.isExact && $0.role?.name == role(of: member)?.name
+        }?.role
     }
 }

@@ -26,7 +26,7 @@ package final class Delivery {
     private var pending: [(index: Int, submission: Submission)] = []
     private var attempts = 0
     /// The numbers of the nodes that could not write to their disks.
-    private var unable: Set<Int> = []
+    private var unable: Set<NodeName> = []
 
     /// - Parameter recipients: the nodes that the request has named, or why there are none.
     package init(
@@ -81,7 +81,7 @@ package final class Delivery {
             let answer: NodeDriver.Answer = { [self] result in
                 record(result, at: transaction.index)
                 if case .failure(let error) = result, error.code == .notStored {
-                    if !error.mayBeStored { unable.insert(node.number) }
+                    if !error.mayBeStored { unable.insert(node.name) }
                     if mayRetry { pending.append(transaction) }
                 }
                 unanswered -= 1
@@ -111,7 +111,7 @@ package final class Delivery {
     private var candidates: [Node] {
         let all = named ?? nodes.all.filter { !mesh.current.isClient($0.name) }
         if attempts == 0 { return all }
-        return all.filter { $0.settings.traits.comesWithSupervisor && !unable.contains($0.number) }
+        return all.filter { $0.settings.traits.comesWithSupervisor && !unable.contains($0.name) }
     }
 
     private func isRestarting(_ node: Node) -> Bool {

@@ -2,6 +2,7 @@ import ClusterFiles
 import ControlAPI
 import NodeDisk
 import Posix
+import Supervision
 
 /// Deletes the folders of nodes whose last process has exited, and forgets the nodes. Folders with data go into the bin.
 final class Disposal {
@@ -27,9 +28,9 @@ final class Disposal {
     private let layout: Layout
     private let saver: StateSaver
     /// The folders that removed nodes have left against the request, each with the reason, by the node's name.
-    private(set) var leftBehind: [String: String] = [:]
+    private(set) var leftBehind: [NodeName: String] = [:]
     /// The request that removes each node, by the node's name.
-    private var removals: [String: Removal] = [:]
+    private var removals: [NodeName: Removal] = [:]
 
     init(_ parts: SharedParts, _ store: any NodeStore, _ platform: any Platform, _ saver: StateSaver) {
         nodes = parts.nodes

@@ -3,6 +3,7 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
+import Supervision
 
 /// The warnings of `up` and `add` about new nodes.
 enum GrowthNotes {
@@ -22,7 +23,7 @@ enum GrowthNotes {
                 node.maelstrom == nil,
                 let role = plan.role(named: node.role?.name), role.nodes < 2,
                 let twin = existing().first(where: {
-                    $0.role?.name == role.name && $0.number != node.number && areAlike($0, node)
+                    $0.role?.name == role.name && $0.name != node.name && areAlike($0, node)
                 }),
                 haveSameFiles(twin, node)
             else { return nil }
@@ -68,14 +69,15 @@ enum GrowthNotes {
                 !kept.contains(where: { $0.role?.name == role.name })
             else { return nil }
             let first = role.name.map { NodeRole($0, index: 1) }
-            let new = plan.node(firstNumber(of: role.name, in: plan, besides: kept), as: first)
-            let present = plan.node(firstNumber(of: role.name, in: earlier, besides: kept), as: first)
+            let new = plan.node(firstNode(of: role.name, in: plan, besides: kept), as: first)
+            let present = plan.node(firstNode(of: role.name, in: earlier, besides: kept), as: first)
             var changes = new.port == present.port ? [] : ["the port \(new.port) instead of \(present.port)"]
-            if plan.hosts == .separate, new.configuredHostName ?? new.name != present.configuredHostName ?? present.name
+            if plan.hosts == .separate,
+                new.configuredHostName ?? new.name.text != present.configuredHostName ?? present.name.text
             {
-                changes.append("the host name `\(new.configuredHostName ?? new.name)`")
+                changes.append("the host name `\(new.configuredHostName ?? new.name.text)`")
             }
-            if plan.overrides[new.number] != plan.overrides[present.number] { changes.append("other `overrides`") }
+            if plan.overrides[new.name] != plan.overrides[present.name] { changes.append("other `overrides`") }
             if changes.isEmpty { return nil }
             return
                 "after the next `down` and `up`, \(role.name ?? "") will get \(ReadableText.list(changes)). "
@@ -85,10 +87,10 @@ enum GrowthNotes {
     }
 
     /// Returns the number that the first node of a role gets when `up` follows a `down` that has kept some nodes.
-    private static func firstNumber(of name: String?, in plan: ClusterPlan, besides kept: [NodeSettings]) -> Int {
+    private static func firstNode(of name: String?, in plan: ClusterPlan, besides kept: [NodeSettings]) -> NodeName {
         let newNodesBefore = plan.roles.prefix { $0.name != name }.map { role in
             max(0, role.nodes - kept.count { $0.role?.name == role.name })
         }.reduce(0, +)
-        return nextFreeNumbers(count: newNodesBefore + 1, taken: Set(kept.map(\.number)))[newNodesBefore]
+        return NodeName(nextFreeNumbers(count: newNodesBefore + 1, taken: Set(kept.map(\.name.number)))[newNodesBefore])
     }
 }

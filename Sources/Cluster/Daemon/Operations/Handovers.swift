@@ -41,7 +41,7 @@ final class Handovers {
     private let waiters: Waiters
     /// The data of a hunt or a check is not the user's.
     private let isNeeded: Bool
-    private var expected: [String: Progress] = [:]
+    private var expected: [NodeName: Progress] = [:]
 
     init(_ parts: SharedParts) {
         layout = parts.layout
@@ -100,7 +100,7 @@ final class Handovers {
 
     /// Keeps a node's edited and rescued pool files. No other node imports them automatically, because only the user
     /// knows whether an edited transaction belongs in the mesh.
-    private func keepSetAsidePools(of node: String) throws(SystemCallError) -> [KeptPool] {
+    private func keepSetAsidePools(of node: NodeName) throws(SystemCallError) -> [KeptPool] {
         try files.setAsidePools(of: node).map { pool throws(SystemCallError) in
             reportKept(
                 try files.keep(pool, of: node),
@@ -165,7 +165,7 @@ final class Handovers {
         }
     }
 
-    private func reportKept(_ path: String, of node: String, because reason: Sentence) -> KeptPool {
+    private func reportKept(_ path: String, of node: NodeName, because reason: Sentence) -> KeptPool {
         let kept = KeptPool(node: node, reason: reason, path: path, command: RemovedPools.command(toSend: path))
         events.record(.warning, node: node, message: kept.text.transformed { $0.replacing("\n", with: ". ") })
         return kept

@@ -13,7 +13,7 @@ struct JobNotes {
         let awaited = Set(plan.steps.flatMap(\.awaitedJobs))
         var notes: [Sentence] = []
         for job in nodes.all where job.isJob {
-            if awaited.contains(job.number), job.isRunningJob {
+            if awaited.contains(job.name), job.isRunningJob {
                 let wait: Sentence = "waiting for the job \(job.role ?? ""), which has to finish first"
                 notes.append(Advice.stop([job]).instruction("\(wait). To stop waiting, stop the job"))
             }
@@ -23,16 +23,16 @@ struct JobNotes {
     }
 
     private func announceDecision(on job: Node) -> Sentence? {
-        if let text = plan.jobs[job.number]?.announcement(of: job) {
+        if let text = plan.jobs[job.name]?.announcement(of: job) {
             events.record(.nodeState, node: job.name, message: "\(node: job.name): \(text)")
             return Sentence(text)
         }
-        if plan.skips(job.number) {
+        if plan.skips(job.name) {
             // Commands that wait for the cluster learn from this event that they need not wait for the job.
             let message: Sentence = "\(node: job.name): skipped"
             events.record(.nodeState, node: job.name, message: message, state: .stopped, isDone: true)
         }
-        return plan.heldJobs[job.number]?.announcement(of: job)
+        return plan.heldJobs[job.name]?.announcement(of: job)
     }
 }
 
@@ -45,7 +45,7 @@ extension JobObstacle {
             case .oldData(let data): "\(data.role) may already have data, such as \(ReadableText.harmless(data.path))"
             case .failure: "it has `job: once`, and its last run has not succeeded"
             }
-        return "not running the job `\(job.role ?? job.name)`, because \(reason)\n"
+        return "not running the job `\(job.role ?? job.name.text)`, because \(reason)\n"
             + Advice.start([job]).offered("If your data still needs the job, start it yourself")
     }
 }

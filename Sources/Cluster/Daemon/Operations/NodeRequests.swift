@@ -68,8 +68,8 @@ package struct NodeRequests {
         let (plan, configuration) = try changes.plan(request)
         try changes.carryOut(plan, from: configuration)
         // The answer is a node's status, which has no room for notes.
-        for (number, obstacle) in plan.heldJobs.sorted(on: \.key) {
-            guard let job = nodes[number: number] else { continue }
+        for (name, obstacle) in plan.heldJobs.sorted(on: \.key) {
+            guard let job = nodes[name] else { continue }
             changes.parts.events.record(.warning, node: job.name, message: obstacle.announcement(of: job))
         }
     }
@@ -92,7 +92,7 @@ package struct NodeRequests {
         done: @escaping Answer
     ) {
         let awaitsTurn = {
-            [.start, .restart, .stop].contains(operation) && nodes.pendingSteps.action(for: node.number) != nil
+            [.start, .restart, .stop].contains(operation) && nodes.pendingSteps.action(for: node.name) != nil
         }
         let finish = {
             answer(done) {
@@ -158,11 +158,11 @@ package struct NodeRequests {
     }
 
     private func removeInTurn(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
-        let numbers = Set(chosen.map(\.number))
+        let names = Set(chosen.map(\.name))
         let free = Set(
-            steps.plan(.remove, for: chosen).filter { $0.awaitedExits.isDisjoint(with: numbers) }.map(\.node)
+            steps.plan(.remove, for: chosen).filter { $0.awaitedExits.isDisjoint(with: names) }.map(\.node)
         )
-        guard let next = chosen.first(where: { free.contains($0.number) }) ?? chosen.first else { return }
+        guard let next = chosen.first(where: { free.contains($0.name) }) ?? chosen.first else { return }
         remove(next, keepingFolder: keepingFolders, isForced: isForced) { result in
             done(next, result)
             let rest = chosen.filter { $0 !== next }
@@ -206,7 +206,7 @@ package struct NodeRequests {
         JSONValue, APIError
     >? {
         guard node.lifecycle.isRemoved, !handover.isAwaitingHeir else { return nil }
-        let removed = NodeNames([node.name], keptPools: handover.kept)
+        let removed = AffectedNodes([node.name], keptPools: handover.kept)
         let kept = node.keepsFolder && !keepingFolder ? "\(node.folderPath): \(Disposal.keptByOther)" : nil
         guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(nodes.json(of: removed)) }
         return .failure(APIError(.conflict, "\(node: node.name) was removed, but its folder was not deleted: \(left)"))
@@ -230,7 +230,7 @@ extension NodeLifecycle {
 }
 
 extension Refusal {
-    fileprivate func error(_ node: String, _ operation: Route.Operation) -> APIError {
+    fileprivate func error(_ node: NodeName, _ operation: Route.Operation) -> APIError {
         let why: Sentence =
             switch self {
             case .notRunning: "it is not running"

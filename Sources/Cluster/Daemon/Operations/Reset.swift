@@ -138,10 +138,10 @@ package struct Reset: Operation {
         if let size = request.size {
             // Restore the original members: delete the added nodes, and reuse the folders of removed ones, which hold
             // their ids.
-            let hasOtherRole = { (node: Node) in parts.copy != nil && node.wanted.role != plan.role(of: node.number) }
-            for node in nodes where node.number > size || hasOtherRole(node) { node.remove() }
-            for (number, folder) in try onDisk(store.reclaimFolders(upTo: size, besides: Set(nodes.map(\.number)))) {
-                parts.nodes.add(StoredNode(settings: plan.node(number), folder: folder), from: parts.applied.current)
+            let hasOtherRole = { (node: Node) in parts.copy != nil && node.wanted.role != plan.role(of: node.name) }
+            for node in nodes where node.name.number > size || hasOtherRole(node) { node.remove() }
+            for (name, folder) in try onDisk(store.reclaimFolders(upTo: size, besides: Set(nodes.map(\.name)))) {
+                parts.nodes.add(StoredNode(settings: plan.node(name), folder: folder), from: parts.applied.current)
             }
         }
         try store.requireOwnFolders(of: nodes.map(\.stored))

@@ -34,7 +34,7 @@ struct Restoration {
         disposal.nodes.isCreated = record.isCreated || found.contains(where: \.node.runsUsersCode)
         faults.restore(record.faults)
         let halfCopied = mayStart ? store.repairRecords(of: disposal.nodes.all.map(\.stored)) : []
-        for (node, recorded) in found where halfCopied.contains(node.number) {
+        for (node, recorded) in found where halfCopied.contains(node.name) {
             if !record.isAlive(recorded, in: node.services.layout) { copier.finishInterruptedCopy(to: node) }
         }
         for problem in store.clearLeftovers() { events.record(.warning, message: "not deleted: \(problem)") }
@@ -54,7 +54,7 @@ struct Restoration {
         let restarts = recorded.role == nil
         if try node.adopt(recorded, in: record, restartsLost: restarts) {
             // A `port` in `overrides` affects only this node, so its next process uses that port without an update.
-            if mayStart, node.hasProcess, plan.overrides[node.number]?.port != nil {
+            if mayStart, node.hasProcess, plan.overrides[node.name]?.port != nil {
                 node.setWanted(configuration.settings(for: node), from: configuration)
             }
         } else if recorded.intent == .removed {
@@ -68,7 +68,7 @@ struct Restoration {
 extension ClusterPlan {
     /// Returns a recorded node's settings. It keeps its port until `up` moves all nodes together.
     package func node(_ recorded: NodeRecord) -> NodeSettings {
-        node(recorded.number, as: recorded.role, isPrivate: recorded.isPrivateByRequest, port: recorded.port)
+        node(recorded.name, as: recorded.role, isPrivate: recorded.isPrivateByRequest, port: recorded.port)
     }
 }
 
@@ -78,7 +78,7 @@ extension ClusterRecord {
     package mutating func holdBackNodes(movedBy plan: ClusterPlan, in layout: Layout) {
         guard
             nodes.contains(where: {
-                plan.node($0.number, as: $0.role).port != $0.port && plan.role(named: $0.role?.name) != nil
+                plan.node($0.name, as: $0.role).port != $0.port && plan.role(named: $0.role?.name) != nil
             })
         else { return }
         for (index, node) in nodes.enumerated() where node.isMeantToRun && !isAlive(node, in: layout) {

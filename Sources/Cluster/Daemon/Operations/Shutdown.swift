@@ -1,5 +1,6 @@
 import ClusterFiles
 import ControlAPI
+import Supervision
 
 /// Takes the cluster down: stops every node before those that it comes after, ends what they have left, and deletes
 /// the folders unless they are kept.
@@ -26,7 +27,7 @@ package final class Shutdown: Operation {
     private var nodes: [Node] { disposal.nodes.all }
     private var platform: any Platform { disposal.platform }
     /// The nodes that ``LowDescriptorStop`` has stopped before this daemon took over the cluster.
-    package var stoppedBefore: [String] = []
+    package var stoppedBefore: [NodeName] = []
     /// The nodes that were running when the first request came; nil before that.
     private var stopping: [Node]?
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.

@@ -22,23 +22,23 @@ struct UndeletePlan {
         let deleted = earlier.nodes.filter { items.contains(.folder(ofNode: $0.name)) }
         // A deletion leaves the user's own node-1 in its place, but that node belongs with its copies.
         let originals = earlier.nodes.filter { node in
-            node.folder == .original && command == .down && !present.nodes.contains { $0.number == node.number }
+            node.folder == .original && command == .down && !present.nodes.contains { $0.name == node.name }
         }
         returning = (deleted + originals).map(Self.stopped)
 
         // After `down`, a new cluster may have more nodes than the old one. They would mix their data with the old data.
         let isWholeRole = command != .remove
         displaced = present.nodes.filter { node in
-            let isInTheWay = deleted.contains { $0.number == node.number || $0.role != nil && $0.role == node.role }
+            let isInTheWay = deleted.contains { $0.name == node.name || $0.role != nil && $0.role == node.role }
             let isNewcomer = node.folder != .original && !earlier.nodes.contains { $0.folder == node.folder }
             return isInTheWay || isWholeRole && isNewcomer && deleted.contains { $0.role?.name == node.role?.name }
         }
-        let staying = present.nodes.filter { node in !displaced.contains { $0.number == node.number } }
+        let staying = present.nodes.filter { node in !displaced.contains { $0.name == node.name } }
         for (index, node) in returning.enumerated() where command == .remove && node.membership == .member {
             // The hook `removed` has told the other members, so the node has to join them again.
             if staying.contains(where: { $0.role?.name == node.role?.name }) { returning[index].membership = .new }
         }
-        next.nodes = (staying + returning).sorted { $0.number < $1.number }
+        next.nodes = (staying + returning).sorted(on: \.name)
         next.isSetUp = present.isSetUp || earlier.isSetUp
     }
 

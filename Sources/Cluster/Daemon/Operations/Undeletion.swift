@@ -4,6 +4,7 @@ import ClusterFiles
 import ControlAPI
 import Planning
 import Posix
+import Supervision
 
 /// Carries out `undelete`: stops the nodes that are in the way, swaps their folders with those in an entry of the bin, and
 /// starts the nodes that have come back.
@@ -32,7 +33,11 @@ package struct Undeletion {
     ///   - number: the entry's number; nil for the newest entry.
     ///   - done: gets the nodes that are being started.
     /// - Throws: if the request is refused. Nothing has changed then, and `done` is not called.
-    package func begin(_ number: Int?, shell: [String: String]?, done: @escaping (Result<NodeNames, APIError>) -> Void)
+    package func begin(
+        _ number: Int?,
+        shell: [String: String]?,
+        done: @escaping (Result<AffectedNodes, APIError>) -> Void
+    )
         throws(APIError)
     {
         let choice = try choose(number)
@@ -119,7 +124,7 @@ package struct Undeletion {
         }
 
         // After an error, only some folders have moved, so the nodes follow what is on the disk.
-        let isIn = { (entry: BinEntry, name: String) in
+        let isIn = { (entry: BinEntry, name: NodeName) in
             (try? FileInfo(at: entry.path(of: .folder(ofNode: name)))) != nil
         }
         disposal.forget(displaced.filter { isIn(new, $0.name) || (try? result.get()) != nil })
@@ -152,7 +157,7 @@ package struct Undeletion {
         after choice: Choice,
         all: Bool,
         shell: [String: String]?,
-        done: @escaping (Result<NodeNames, APIError>) -> Void
+        done: @escaping (Result<AffectedNodes, APIError>) -> Void
     ) {
         let returned = choice.plan.returning.map(\.name)
         let withOtherPool = choice.affected.filter { nodes[$0.name] === $0 }.map(\.name)

@@ -19,7 +19,7 @@ package final class UpOperation {
     }
 
     /// - Parameter done: gets the nodes that are being started. They are not ready yet.
-    package func begin(_ request: ChangeRequest, done: @escaping (Result<NodeNames, APIError>) -> Void) {
+    package func begin(_ request: ChangeRequest, done: @escaping (Result<AffectedNodes, APIError>) -> Void) {
         hasHadRequest = true
         // If the user has deleted a node's folder, wait for the node's process to exit. The request then recreates the
         // node.
@@ -31,7 +31,7 @@ package final class UpOperation {
         done(Result { () throws(APIError) in try perform(request) })
     }
 
-    private func perform(_ request: ChangeRequest) throws(APIError) -> NodeNames {
+    private func perform(_ request: ChangeRequest) throws(APIError) -> AffectedNodes {
         try parts.activity.check(.addNodes)
         try parts.network.requireForNodes()
         let (plan, configuration) = try executor.plan(request)
@@ -45,14 +45,14 @@ package final class UpOperation {
         let onJobs = try executor.carryOut(plan, from: configuration)
         executor.saver.saveChanges()
 
-        let new = plan.new.nodes.compactMap { parts.nodes[number: $0.settings.number] }
-        var answer = NodeNames(
-            (existing + new).filter { plan.actions[$0.number] != nil }.map(\.name),
-            skipped: plan.new.skipped.map { parts.layout.nodePath(NodeName.name(of: $0)) },
+        let new = plan.new.nodes.compactMap { parts.nodes[$0.settings.name] }
+        var answer = AffectedNodes(
+            (existing + new).filter { plan.actions[$0.name] != nil }.map(\.name),
+            skipped: plan.new.skipped.map { parts.layout.nodePath($0) },
             takenBack: plan.new.takenBack.map(\.name),
-            restarted: existing.filter { plan.actions[$0.number] == .restart }.map(\.name)
+            restarted: existing.filter { plan.actions[$0.name] == .restart }.map(\.name)
         )
-        answer.skippedJobs = parts.nodes.all.filter { plan.skips($0.number) }.compactMap(\.role).distinct
+        answer.skippedJobs = parts.nodes.all.filter { plan.skips($0.name) }.compactMap(\.role).distinct
         let notes = UpNotes(configuration: configuration, new: new, nodes: parts.nodes, layout: parts.layout)
         answer.notes = notes.onRenames + onJobs + (isAdd ? onOldFiles : executor.hooks.notesOnMissingSetup(in: new))
         answer.notes +=

@@ -38,7 +38,7 @@ struct CommandSeal {
     ///
     /// - Parameter output: the command's last lines. Only they tell of a write that the kernel has refused.
     func finish(after output: [String], in node: Node) -> RefusedAttempt? {
-        let printed = RefusedWrite(in: output, of: node.name, workingIn: node.workingPath, behind: seal)
+        let printed = RefusedWrite(in: output, of: node.name.text, workingIn: node.workingPath, behind: seal)
         let refusals = seal.refusals()
         DaemonLog.noting { try Tree.deleteAny(seal.folder) }
         if let server = refusals.first(where: { [.localServer, .unixSocket].contains($0.kind) }) {

@@ -11,7 +11,7 @@ struct JobSeal {
     /// - Throws: if this machine cannot enforce all of the seal.
     init(around job: Node, among nodes: [Node], canIntercept: Bool) throws(SpawnFailure) {
         do {
-            seal = try CommandSeal(named: job.name, in: job, among: nodes, canIntercept: canIntercept)
+            seal = try CommandSeal(named: job.name.text, in: job, among: nodes, canIntercept: canIntercept)
         } catch {
             throw Self.refusal(because: "\(error)")
         }

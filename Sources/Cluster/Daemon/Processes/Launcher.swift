@@ -50,7 +50,7 @@ final class Launcher {
             try node.driver.willSpawn(&request)
             guard let seal else { return try network.spawn(request, for: node.name) }
             seal.close(around: &request)
-            return try network.spawnCommand(request, in: node.number, behind: seal.ofSockets)
+            return try network.spawnCommand(request, in: node.name, behind: seal.ofSockets)
         } catch {
             throw error.failure
         }
@@ -66,7 +66,7 @@ final class Launcher {
         throw .permanent(
             "\(node.folderPath) is not the folder that the supervisor made: the file \(FolderIdentity.fileName) in it "
                 + "is missing or belongs to another node. Put the original folder back, "
-                + "or remove the node from the cluster with: supervisor remove \(node.number) --keep"
+                + "or remove the node from the cluster with: supervisor remove \(node.name.number) --keep"
         )
     }
 
@@ -137,7 +137,7 @@ final class Launcher {
                 splitsOutput: splitsOutput,
                 loop: node.loop,
                 spawn: { request throws(SpawnError) in
-                    try network.spawnCommand(request, in: node.number, behind: seal?.ofSockets)
+                    try network.spawnCommand(request, in: node.name, behind: seal?.ofSockets)
                 },
                 report: { DaemonLog.write("\($0)") },
                 done: done

@@ -6,6 +6,7 @@ import DaemonNetwork
 import NodeDisk
 import Planning
 import Posix
+import Supervision
 import Transport
 
 // This folder runs nodes on Linux.
@@ -103,7 +104,7 @@ package final class LinuxPlatform: Platform {
 
     package func follow(_ plan: ClusterPlan) { logRotator.policy = plan.logs }
 
-    package func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError) {
+    package func killRemains(of record: ClusterRecord, withoutFolder: [NodeName]) throws(SystemCallError) {
         for name in withoutFolder {
             for leader in ProcessMarker.leaders(among: try census.survivors(marked: layout.marker(of: name))) {
                 try leader.killGroup()

@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import Posix
+import Supervision
 
 /// Lists a node's processes. The daemon uses the list to stop them, and to sum their memory and processor time.
 ///
@@ -17,13 +18,13 @@ final class ProcessCensus {
     /// The processes of this machine whose environment was read already.
     private var seen: Set<Int32> = []
     /// Those that have the marker of a node, by its name.
-    private var marked: [String: Set<Int32>] = [:]
+    private var marked: [NodeName: Set<Int32>] = [:]
     /// The turn of the loop in which a stop has last caused an update.
     private var lastSearch: Instant?
     /// The processes that earlier daemons have left, by marker; nil until they are searched for.
     private var inherited: [String: [ProcessStat]]?
     /// The latest measurement of each node, and its first process then.
-    private var memory: [String: (pid: Int32, bytes: Int?, at: Instant)] = [:]
+    private var memory: [NodeName: (pid: Int32, bytes: Int?, at: Instant)] = [:]
 
     init(_ layout: Layout, _ nodes: NodeRegistry) {
         self.layout = layout

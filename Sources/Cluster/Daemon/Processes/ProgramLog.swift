@@ -30,7 +30,10 @@ final class ProgramLog {
         guard directly else {
             output.flush()
             backup = LogBackup(of: node.logPath)
-            return try output.open(asTerminal: node.driver.usesTerminal, isLarge: node.number <= Self.maxLargePipes)
+            return try output.open(
+                asTerminal: node.driver.usesTerminal,
+                isLarge: node.name.number <= Self.maxLargePipes
+            )
         }
         do {
             return try File.open(node.logPath, .appending, mode: LogFile.mode)

@@ -4,6 +4,7 @@ import ClusterFiles
 import ControlAPI
 import Glibc
 import Posix
+import Supervision
 import WireCalls
 
 /// Checks that nodes can listen on their ports.
@@ -88,14 +89,14 @@ struct PortCheck {
         }
         // The other nodes have the same port at their own addresses.
         return try taken.map { node, port throws(SystemCallError) in
-            let address = loopback.actualAddresses(of: node.number, port: port)[0]
+            let address = loopback.actualAddresses(of: node.name, port: port)[0]
             guard let inode = try TCPSocket.inode(serving: address, .tcp) else { return .nobody }
             return try PortHolder.find(inode: inode).map(PortHolder.Answer.process) ?? .hidden
         }
     }
 
     /// Returns the nodes that have a running process, recorded or not.
-    private func runningNodes(among nodes: [NodeSettings]) throws(APIError) -> Set<String> {
+    private func runningNodes(among nodes: [NodeSettings]) throws(APIError) -> Set<NodeName> {
         let marked = try withAPIError(.internalError, "cannot find out which nodes are running") {
             try ProcessMarker.processes(of: layout)
         }
@@ -105,7 +106,7 @@ struct PortCheck {
     }
 
     private func isTaken(_ port: UInt16, from node: NodeSettings) throws(APIError) -> Bool {
-        for address in loopback.actualAddresses(of: node.number, port: port) {
+        for address in loopback.actualAddresses(of: node.name, port: port) {
             do {
                 _ = try StreamSocket.listen(on: address, backlog: 1)
             } catch {

@@ -34,7 +34,7 @@ package struct Preflight {
         for role in plan.allRoles {
             guard var node = selected.first(where: { $0.role?.name == role.name }) else { continue }
             let ready =
-                role.name != nil && node.number == needs.all.first(where: { !$0.isJob })?.number
+                role.name != nil && node.name == needs.all.first(where: { !$0.isJob })?.name
                 ? plan.hooks.commands[.ready] : nil
             let others = [ready.map { ("hooks.ready", $0) }, node.validator.map { (MeshPolicy.validatorKey, $0) }]
             for (key, command) in role.commands + others.compactMap(\.self) {

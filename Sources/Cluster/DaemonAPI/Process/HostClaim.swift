@@ -31,7 +31,7 @@ final class HostClaim {
         }
         throw APIError(
             .portInUse,
-            "another running cluster already uses the address of node-1, \((recorded ?? choices[0]).host(of: 1)). "
+            "another running cluster already uses the address of node-1, \((recorded ?? choices[0]).host(of: .first)). "
                 + "This happens if you copy a cluster's directory\n"
                 + layout.deletion.then("supervisor up").offered(
                     "Stop the other cluster, or start this one from scratch"

@@ -17,7 +17,7 @@ struct LowDescriptorStop {
     /// Stops the nodes, and records them as stopped.
     ///
     /// - Returns: the names of the nodes that were running.
-    func perform(on record: inout ClusterRecord, by plan: ClusterPlan) throws(SystemCallError) -> [String] {
+    func perform(on record: inout ClusterRecord, by plan: ClusterPlan) throws(SystemCallError) -> [NodeName] {
         let marked = try ProcessMarker.processes(of: layout)
         var running: [(node: NodeSettings, process: ProcessIdentity)] = []
         for index in record.nodes.indices {

@@ -1,5 +1,6 @@
 import ControlAPI
 import HTTP1
+import Supervision
 import Transport
 
 /// A request to the control API, with its body parsed on demand.
@@ -115,8 +116,14 @@ struct ControlRequest {
         return answers.contains(true)
     }
 
-    func faults(nodes: (String) -> [String]) throws(APIError) -> Faults {
-        try document { try Faults(fields(), nodes: nodes) }
+    func faults(nodes: (String) -> [NodeName]?) throws(APIError) -> Faults {
+        do {
+            return try Faults(fields(), nodes: nodes)
+        } catch .unknownNode(let word) {
+            throw .noNode(word)
+        } catch {
+            throw APIError(.badRequest, "invalid request body: \(error)")
+        }
     }
 
     func wave() throws(APIError) -> Wave {

@@ -9,14 +9,14 @@ import WireModel
 /// Requests about the faults of links, answered when every worker or the wire has applied them.
 extension ControlServer {
     func answerSetFaults(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let wanted = try request.faults { name in
-            RoleName.isValid(name) ? (try? findNodes(name))?.map(\.name) ?? [name] : [name]
+        let wanted = try request.faults { word in
+            NodeName(linkEnd: word).map { [$0] } ?? (RoleName.isValid(word) ? try? findNodes(word).map(\.name) : nil)
         }
         if let revision = wanted.revision, revision != cluster.faults.current.revision {
             throw APIError(.conflict, "the faults have changed since they were read; read them again and retry")
         }
-        for name in wanted.nodes.sorted(by: NodePair.isBefore) where parts.nodes[name]?.name != name {
-            guard name == NodeName.client else { throw APIError.noNode(name) }
+        for name in wanted.nodes.sorted() where parts.nodes[name] == nil {
+            guard name == .client else { throw APIError.noNode(name.text) }
             guard network.hasClient else { throw APIError(.nodeNotFound, APIError.noClient) }
         }
         let named = Set(wanted.nodes).subtracting(cluster.faults.current.nodes)
@@ -61,7 +61,7 @@ extension ControlServer {
             )
         }
         try network.require(for: "NATs")
-        network.book.record(.rebound(node: node.number))
+        network.book.record(.rebound(node: node.name))
         parts.events.record(.faults, node: node.name, message: "\(node: node.name): its NAT has forgotten all mappings")
         let sync = parts.syncs.request()
         parts.waiters.once({ [network] in network.hasSynced(sync) }) { reply(.success(node.statusJSON)) }

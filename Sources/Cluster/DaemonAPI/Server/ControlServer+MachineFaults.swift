@@ -109,7 +109,7 @@ extension ControlServer {
         }
         let names =
             list == "all"
-            ? parts.nodes.all.filter { !$0.wanted.isJob }.map(\.name)
+            ? parts.nodes.all.filter { !$0.wanted.isJob }.map(\.name.text)
             : list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         let named = try names.map(findNodes).joined()
         let nodes = parts.nodes.all.filter { node in named.contains { $0 === node } }
@@ -121,7 +121,7 @@ extension ControlServer {
             }
         cluster.cutPower(of: nodes, try pageCache(), as: query) { [self] outcome in
             for node in nodes {
-                network.book.record(.unplugged(node: node.number))
+                network.book.record(.unplugged(node: node.name))
             }
             cluster.saver.saveChanges()
             reply(
@@ -139,7 +139,7 @@ extension ControlServer {
         let path = request.query.file.map { $0.hasPrefix("/") ? $0 : "\(parts.layout.directory)/\($0)" }
         cache.synchronised(path, among: names)
         for job in parts.nodes.all where job.isDone && path == nil { cache.release(job: job.name) }
-        reply(.success(cache.use.labelled(with: parts.nodes.labels).json(addedTo: NodeNames(names).json)))
+        reply(.success(cache.use.labelled(with: parts.nodes.labels).json(addedTo: AffectedNodes(names).json)))
     }
 
     func requireMember(_ node: Node) throws(APIError) {

@@ -33,15 +33,12 @@ extension ControlServer {
 
     func setCommand(_ other: OtherCommand, _ reply: Reply) throws(APIError) {
         let copy = try requireCopy()
-        if let name = other.nodes.first(where: { NodeName.number(ofName: $0) == nil }) {
-            throw APIError(.badRequest, "\"\(name)\" is not the name of a node; expected one such as node-1")
-        }
         let named = parts.nodes.all.first { other.nodes.contains($0.name) }?.wanted
         // Without a node, the role whose ports the command may use is unknown.
-        if let sample = named ?? (parts.plan.roles.count < 2 ? parts.plan.node(1) : nil) {
+        if let sample = named ?? (parts.plan.roles.count < 2 ? parts.plan.node(.first) : nil) {
             try cluster.platform.check(other.program, in: sample)
         }
         copy.otherCommand = other
-        reply(.success(NodeNames(other.nodes).json))
+        reply(.success(AffectedNodes(other.nodes).json))
     }
 }

@@ -10,7 +10,7 @@ extension ControlServer {
         guard let thread = request.query.thread else {
             throw APIError(.badRequest, "thread is missing; expected the id of a process or thread")
         }
-        reply(.success(NodeNames([network.makeWay(forDebuggerOf: thread)].compactMap(\.self)).json))
+        reply(.success(AffectedNodes([network.makeWay(forDebuggerOf: thread)].compactMap(\.self)).json))
     }
 
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
@@ -31,7 +31,7 @@ extension ControlServer {
 
     /// If a start fails before any node has run under this daemon, the daemon exits: it was started for this request, and
     /// a failed start leaves nothing behind except the data of earlier nodes, including removed ones.
-    private func answerStart(_ result: Result<NodeNames, APIError>, _ reply: Reply) {
+    private func answerStart(_ result: Result<AffectedNodes, APIError>, _ reply: Reply) {
         guard case .failure = result, !parts.nodes.hasRunNodes, parts.activity.current != .goingDown else {
             return reply(result.map(reply.json))
         }
@@ -79,7 +79,7 @@ extension ControlServer {
 
     func remove(_ name: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let (nodes, answer) = try select(name, reply)
-        if parts.nodes[name] == nil, !name.contains(",") { throw needOfNode(inPlaceOf: name, nodes) }
+        if parts.nodes[typed: name] == nil, !name.contains(",") { throw needOfNode(inPlaceOf: name, nodes) }
         let isForced = request.query.isForced
         let keeps = try request.keeps()
         if !isForced, !keeps { try cluster.marks.checkRemoval(of: nodes) }

@@ -1,6 +1,7 @@
 import ControlAPI
 import Daemon
 import Gossip
+import Supervision
 import Transport
 
 /// Answers the requests that read transactions. The daemon has none itself, so it asks the nodes.
@@ -16,7 +17,7 @@ extension ControlServer {
     /// Asks all nodes at once unless the request names one, because a transaction may not have reached all of them.
     func lookUp(_ id: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let sources = try sources(named: request.query.node)
-        var refusals: [String: APIError] = [:]
+        var refusals: [NodeName: APIError] = [:]
         var isAnswered = false
         for source in sources {
             source.questions.ask(.lookUp(id: id)) { [waiters = parts.waiters] answer, text in
@@ -36,7 +37,7 @@ extension ControlServer {
     }
 
     /// Returns "not found" only if every node has said so.
-    private static func failure(ofLookUp id: String, in nodes: [Node], _ refusals: [String: APIError]) -> APIError {
+    private static func failure(ofLookUp id: String, in nodes: [Node], _ refusals: [NodeName: APIError]) -> APIError {
         let errors = nodes.map { refusals[$0.name] ?? $0.notReady }
         if let other = errors.first(where: { $0.code != .transactionNotFound }) { return other }
         guard nodes.count > 1, TransactionID(hexadecimal: id) != nil else { return errors[0] }
@@ -77,10 +78,10 @@ extension ControlServer {
             throw APIError(.unknownCursor, Sentence(UnknownCursor.malformed(text).description))
         }
         let candidates = try name.map(findNodes) ?? parts.nodes.all
-        guard let origin = candidates.first(where: { cursor.isFrom($0.name) }) else {
+        guard let origin = candidates.first(where: { cursor.isFrom($0.name.text) }) else {
             throw APIError(.unknownCursor, Sentence(UnknownCursor.ofAnotherNode.description))
         }
-        return try sources(named: origin.name)[0]
+        return try sources(named: origin.name.text)[0]
     }
 
     // MARK: Choosing nodes
@@ -90,8 +91,8 @@ extension ControlServer {
     /// - Parameter name: a node or a role; nil for all nodes.
     private func sources(named name: String?) throws(APIError) -> [PoolOwner] {
         let candidates = try name.map(findNodes) ?? parts.nodes.all
-        let numbers = Set(candidates.map(\.number))
-        let sources = parts.pools.readyMembers.filter { numbers.contains($0.number) }.compactMap { node in
+        let names = Set(candidates.map(\.name))
+        let sources = parts.pools.readyMembers.filter { names.contains($0.name) }.compactMap { node in
             node.driver.member?.questions.map { PoolOwner(node: node, questions: $0) }
         }
         guard sources.isEmpty else { return sources }

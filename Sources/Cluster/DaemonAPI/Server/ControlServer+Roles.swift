@@ -7,7 +7,7 @@ import Supervision
 /// Finds the nodes that a request names. A role stands for its nodes.
 extension ControlServer {
     func findNodes(_ name: String) throws(APIError) -> [Node] {
-        var found = parts.nodes[name].map { [$0] } ?? parts.nodes.members(ofRole: name)
+        var found = parts.nodes[typed: name].map { [$0] } ?? parts.nodes.members(ofRole: name)
         if found.isEmpty {
             let labels = parts.nodes.labels
             found = parts.nodes.all.filter { labels.label(of: $0.name) == name }
@@ -36,15 +36,15 @@ extension ControlServer {
     /// The response for a role lists the answers, or else is the first error. That for a list such as `1,3` has each
     /// node's answer or error.
     func select(_ name: String, _ reply: Reply) throws(APIError) -> (nodes: [Node], answer: NodeRequests.Answers) {
-        if let node = parts.nodes[name] { return ([node], { reply($1) }) }
+        if let node = parts.nodes[typed: name] { return ([node], { reply($1) }) }
         let isList = name.contains(",")
         let nodes = isList ? try findNodes(inList: name) : try findNodes(name)
-        var results: [Int: Result<JSONValue, APIError>] = [:]
+        var results: [NodeName: Result<JSONValue, APIError>] = [:]
         let answer: NodeRequests.Answers = { node, result in
-            results[node.number] = result
+            results[node.name] = result
             guard results.count == nodes.count else { return }
             var answers: [JSONValue] = []
-            for result in nodes.compactMap({ results[$0.number] }) {
+            for result in nodes.compactMap({ results[$0.name] }) {
                 switch result {
                 case .success(let document): answers.append(document)
                 case .failure(let error) where isList: answers.append(reply.json(of: error))
@@ -59,10 +59,10 @@ extension ControlServer {
     private func findNodes(inList list: String) throws(APIError) -> [Node] {
         var found: [Node] = []
         for name in list.split(separator: ",", omittingEmptySubsequences: false).map(String.init) {
-            guard NodeName.number(in: name) != nil else {
+            guard NodeName(typed: name) != nil else {
                 throw APIError(.badRequest, "\"\(name)\" in the list is not a node; expected a list such as 1,node-3")
             }
-            guard let node = parts.nodes[name] else { throw .noNode(name) }
+            guard let node = parts.nodes[typed: name] else { throw .noNode(name) }
             if found.contains(where: { $0 === node }) {
                 throw APIError(.badRequest, "the list names \(node.name) twice")
             }

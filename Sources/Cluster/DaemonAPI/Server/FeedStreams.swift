@@ -124,7 +124,7 @@ final class FeedStream {
         if request.wantsCaughtUp { caughtUpPosition = storedCount }
         var fields = fields
         fields.add(FeedRequest.startField, start.description)
-        fields.add("Feed-Node", source.node.name)
+        fields.add("Feed-Node", source.node.name.text)
         connection.beginStream(fields, isFinite: !request.follows, allowingPauses: true)
         send(request.preamble(at: start, refusal: refusal))
     }

@@ -2,6 +2,7 @@ import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 import Transport
 
 /// Streams logs to one client, no faster than the client reads, one portion per turn of the loop.
@@ -16,7 +17,7 @@ final class LogStream: EventSource {
 
     init(
         _ layout: Layout,
-        of nodes: [String]?,
+        of nodes: [NodeName]?,
         follows: Bool,
         on connection: Connection,
         loop: EventLoop
@@ -130,7 +131,7 @@ final class LogStreams {
     var count: Int { streams.count }
 
     /// Sends the last lines of the logs; then, with `follow`, new ones until the client disconnects.
-    func begin(_ request: ControlRequest, of nodes: [String]?, on connection: Connection) throws(APIError) {
+    func begin(_ request: ControlRequest, of nodes: [NodeName]?, on connection: Connection) throws(APIError) {
         let follows = request.query.followsLogs
         guard streams.count < Self.maxStreams else {
             throw APIError(

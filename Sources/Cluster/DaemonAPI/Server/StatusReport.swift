@@ -97,7 +97,7 @@ final class StatusReport {
             status.transactions = nil
             status.hasStoredNothing = false
         } else if mesh.hasClients {
-            status.peers?.removeAll(where: mesh.isClient)
+            status.peers?.removeAll { NodeName(text: $0).map(mesh.isClient) == true }
         }
         let admission = parts.nodes.admission
         if let reason = admission.reasonToWait(of: node) {

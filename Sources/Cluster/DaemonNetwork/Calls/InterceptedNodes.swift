@@ -4,6 +4,7 @@ import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 import WireCalls
 
 /// The nodes whose system calls this daemon answers, and what their ``NodeCalls`` need for that.
@@ -27,7 +28,7 @@ final class InterceptedNodes {
     /// By the pid of the node's first process. A node may have two entries while its old processes are exiting.
     private var calls: [Int32: NodeCalls] = [:]
     /// The nodes whose sockets the daemon may not inspect, with the reason.
-    private var unobserved: [String: String] = [:]
+    private var unobserved: [NodeName: String] = [:]
 
     init(
         _ connector: Connector,
@@ -60,13 +61,14 @@ final class InterceptedNodes {
 
     /// What `status` says about single nodes that are not observed.
     var notes: [Sentence] {
-        unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason -> Sentence in
+        unobserved.sorted(on: \.key).map { node, reason -> Sentence in
             "the connections of \(node: node) are not observed until it is restarted: \(reason)"
         }
     }
 
     /// Spawns a node's process with the filter on its system calls.
-    func spawn(_ request: SpawnRequest, for node: String, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle {
+    func spawn(_ request: SpawnRequest, for node: NodeName, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle
+    {
         let signalGuard = newGuard(for: node, interceptingSyncs: interceptingSyncs)
         pageCache?.willSpawn(node, interceptingWrites: addedCalls.contains(.write))
         // In a copy, an interruption matters until the test or the life has ended.
@@ -77,7 +79,7 @@ final class InterceptedNodes {
         }
     }
 
-    private func newGuard(for node: String, interceptingSyncs: Bool) -> SignalGuard {
+    private func newGuard(for node: NodeName, interceptingSyncs: Bool) -> SignalGuard {
         // File calls are intercepted to record refused writes, which a program may not report. That needs the signal
         // guard, because a signal could otherwise make an intercepted `open` fail with EINTR.
         let watchesWrites =
@@ -90,7 +92,7 @@ final class InterceptedNodes {
     }
 
     /// Takes the calls of a process that the wire process has kept from an earlier daemon.
-    func takeBack(_ descriptors: inout ReceivedDescriptors, of node: String, pid: Int) {
+    func takeBack(_ descriptors: inout ReceivedDescriptors, of node: NodeName, pid: Int) {
         guard let pid = Int32(exactly: pid) else { return }
         guard let descriptor = descriptors.take() else {
             return DaemonLog.write("cannot observe the connections of \(node): too many open files; raise `ulimit -n`")
@@ -100,8 +102,12 @@ final class InterceptedNodes {
         calls[pid]?.signalGuard.adopt(processesUnder: pid)
     }
 
-    private func add(_ intercepted: consuming InterceptedCalls, _ signalGuard: SignalGuard, of node: String, pid: Int32)
-    {
+    private func add(
+        _ intercepted: consuming InterceptedCalls,
+        _ signalGuard: SignalGuard,
+        of node: NodeName,
+        pid: Int32
+    ) {
         do throws(SystemCallError) {
             calls[pid] = try NodeCalls(of: node, pid: pid, intercepted, signalGuard, among: self)
             connector.rules.processStarted(of: node)
@@ -122,7 +128,7 @@ final class InterceptedNodes {
     func removeAll() { calls = [:] }
 
     /// Warns once that the daemon may not inspect a node's sockets, so that its connections bypass the wire.
-    func markUnobserved(_ node: String, because error: SystemCallError) {
+    func markUnobserved(_ node: NodeName, because error: SystemCallError) {
         guard unobserved[node] == nil else { return }
         unobserved[node] = "\(error)"
         report(.warning("its connections are not observed until it is restarted: \(error)", node: node))

@@ -15,7 +15,7 @@ final class NodeCalls: EventSource {
     /// datagrams, announcements queue behind the reports of messages.
     private static let unannouncedCalls: UInt64 = 8_192
 
-    let node: String
+    let node: NodeName
     let pid: Int32
     let signalGuard: SignalGuard
     private let sockets: SocketCalls
@@ -30,7 +30,7 @@ final class NodeCalls: EventSource {
     private var heldSyncs: Set<UInt64> = []
 
     init(
-        of node: String,
+        of node: NodeName,
         pid: Int32,
         _ calls: consuming InterceptedCalls,
         _ signalGuard: SignalGuard,
@@ -38,7 +38,7 @@ final class NodeCalls: EventSource {
     ) throws(SystemCallError) {
         self.node = node
         self.pid = pid
-        sockets = SocketCalls(calls, on: NodeName.number(ofName: node), all.book)
+        sockets = SocketCalls(calls, on: node, all.book)
         self.signalGuard = signalGuard
         self.all = all
         super.init()
@@ -245,7 +245,7 @@ extension NodeCalls: NodeTraffic {
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
         guard all.wire.sharesBook else {
-            let to = NodeName.member(route.to)
+            let to = route.to
             guard all.endpoints.faults.isCut(node, to) else { return true }
             all.connector.contacts.cut(from: node, to: to)
             return false

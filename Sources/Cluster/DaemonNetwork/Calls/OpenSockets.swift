@@ -1,5 +1,6 @@
 import ControlAPI
 import Posix
+import Supervision
 import WireCalls
 
 /// Tells which sockets of the address book are still open. Closing is not intercepted, so this asks the kernel.
@@ -13,7 +14,7 @@ struct OpenSockets {
     }
 
     /// Returns the sockets on which a node listens, or has asked to take datagrams.
-    mutating func of(_ node: Int) -> [Binding] {
+    mutating func of(_ node: NodeName) -> [Binding] {
         book.sockets(of: node).filter { binding in
             guard binding.origin == .program || binding.origin == .kernel else { return false }
             if binding.transport == .udp { return datagramInodes?.contains(binding.inode) ?? true }
@@ -29,7 +30,7 @@ struct OpenSockets {
     }
 
     /// Returns the same for `status`.
-    mutating func described(of node: Int) -> [ListeningSocket] {
+    mutating func described(of node: NodeName) -> [ListeningSocket] {
         of(node).map { binding in
             let published = book.loopback.published(binding.asked, by: node)
             let isThere = binding.actual == published || binding.actual.isAny

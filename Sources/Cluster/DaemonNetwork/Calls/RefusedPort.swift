@@ -11,7 +11,7 @@ struct RefusedPort {
     let error: SystemCallError
 
     /// Returns what blocks the address, with advice; nil if that would add nothing to the program's own error.
-    func explanation(for node: Int, _ book: SocketBook) -> LastExit.Explanation? {
+    func explanation(for node: NodeName, _ book: SocketBook) -> LastExit.Explanation? {
         let (number, isShared) = (asked.port ?? 0, book.loopback.hosts == nil)
         let port = "\(transport.rawValue.uppercased()) port \(number)"
         let ownAddress =
@@ -44,7 +44,7 @@ struct RefusedPort {
                     + "If all nodes need port \(number), \(separate)"
                 : ownAddress
             return .init(
-                "cannot listen on \(port), because \(node: NodeName.name(of: other)) is using it",
+                "cannot listen on \(port), because \(node: other) is using it",
                 advice: advice
             )
         }
@@ -59,7 +59,7 @@ struct RefusedPort {
     }
 
     /// Returns a node whose socket is at one of the addresses that a wildcard would include.
-    private func otherNode(than node: Int, _ book: SocketBook) -> Int? {
+    private func otherNode(than node: NodeName, _ book: SocketBook) -> NodeName? {
         guard asked.isAny, book.loopback.isPlain else { return nil }
         return book.nodes.first { other in
             other != node

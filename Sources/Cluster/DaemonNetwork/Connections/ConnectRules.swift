@@ -1,5 +1,6 @@
 import ClusterConfig
 import ControlAPI
+import Supervision
 
 /// Decides whether a `connect` from one node to another is relayed, held or refused. ``Connector`` carries the decisions out.
 ///
@@ -24,18 +25,20 @@ struct ConnectRules {
 
     var start: MeshPolicy.StartOrder
     /// The peers that each node's current process has dialled; only with `mesh.start: independent`.
-    private var dialled: [String: Set<String>] = [:]
+    private var dialled: [NodeName: Set<NodeName>] = [:]
 
     init(start: MeshPolicy.StartOrder) {
         self.start = start
     }
 
-    mutating func processStarted(of node: String) { dialled[node] = nil }
+    mutating func processStarted(of node: NodeName) { dialled[node] = nil }
 
     /// - Parameters:
     ///   - cut: how a fault has cut the link; nil if none has.
     ///   - isStarting: returns whether a node is in the state `starting`.
-    mutating func connectCalled(from: String, to: String, cut: LinkCut?, isStarting: (String) -> Bool) -> FirstStep {
+    mutating func connectCalled(from: NodeName, to: NodeName, cut: LinkCut?, isStarting: (NodeName) -> Bool)
+        -> FirstStep
+    {
         switch cut {
         case .refused: return .refuse
         case .silent: return .hang
@@ -43,7 +46,7 @@ struct ConnectRules {
         }
         guard start == .independent else { return .dialTarget }
         let isFirstDial = dialled[from, default: []].insert(to).inserted
-        return isFirstDial && NodePair.isBefore(from, to) && isStarting(from) && isStarting(to) ? .refuse : .dialTarget
+        return isFirstDial && from < to && isStarting(from) && isStarting(to) ? .refuse : .dialTarget
     }
 
     /// Decides about a connection whose target does not listen at the dialled address.

@@ -56,7 +56,7 @@ final class Connector {
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
         if dial.from == dial.to { return try guarded.connect(socket, dial, answer: answer) }
-        let (from, to) = dial.names
+        let (from, to) = (dial.from, dial.to)
         links.dialled(from: from, to: to)
         let cut = endpoints.faults.cut(from, to)
         if cut != nil { contacts.cut(from: from, to: to) }
@@ -65,7 +65,7 @@ final class Connector {
         switch rules.connectCalled(from: from, to: to, cut: cut, isStarting: isStarting) {
         case .refuse: answer(refuse(socket, dial))
         // The daemon cannot abort the client's attempts at healing, so they go on then.
-        case .hang where dial.from == NodeName.clientNumber && takesTime(dial):
+        case .hang where dial.from == .client && takesTime(dial):
             try dialAfterHandshake(socket, dial, answer: answer)
         case .hang:
             hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)
@@ -80,7 +80,7 @@ final class Connector {
         _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
-        let (from, to) = dial.names
+        let (from, to) = (dial.from, dial.to)
         // A port that the program has bound can only be shared during its call, so such a dial reaches its target at once.
         if takesTime(dial), dial.source.port == 0, dial.hasListener {
             return try dialAfterHandshake(socket, dial, answer: answer)
@@ -89,7 +89,7 @@ final class Connector {
         do {
             target = try Self.reachTarget(of: dial, for: socket)
         } catch let error where error.isConnectionRefused {
-            if from == to || from == NodeName.client { return answer(refuse(socket, dial)) }
+            if from == to || from == .client { return answer(refuse(socket, dial)) }
             report(.refusedDial(node: to, at: dial.target, from: from))
             guard stepAfterRefusal(from: from, to: to, at: dial.target) == .hold else {
                 return answer(refuse(socket, dial))
@@ -132,7 +132,7 @@ final class Connector {
     }
 
     func relay(_ dialler: consuming FileDescriptor, _ accepter: consuming FileDescriptor, _ dial: Dial) {
-        let (from, to) = dial.names
+        let (from, to) = (dial.from, dial.to)
         let id = links.makeID()
         wire.send(.relay(id: id, from: from, to: to), owning: [dialler.take(), accepter.take()])
         links.opened(id, from: from, to: to)
@@ -200,18 +200,19 @@ final class Connector {
     private func noteRefusal(of dial: Dial) { noteFailure(isCut(dial) ? .cut : .refused, of: dial) }
 
     private func noteFailure(_ outcome: FailedDial.Outcome, of dial: Dial) {
-        guard dial.from != dial.to, dial.from != NodeName.clientNumber else { return }
+        guard dial.from != dial.to, dial.from != .client else { return }
         let now = Timestamp.microsecondsNow()
         failures.add(outcome, from: dial.from, to: dial.to, at: dial.dialled.unmapped, microseconds: now)
     }
 
     private func isCut(_ dial: Dial) -> Bool {
-        !endpoints.faults.isEmpty && endpoints.faults.isCut(dial.names.from, dial.names.to)
+        !endpoints.faults.isEmpty && endpoints.faults.isCut(dial.from, dial.to)
     }
 
     // MARK: What the rules ask
 
-    private func stepAfterRefusal(from: String, to: String, at address: SocketAddress) -> ConnectRules.StepAfterRefusal
+    private func stepAfterRefusal(from: NodeName, to: NodeName, at address: SocketAddress)
+        -> ConnectRules.StepAfterRefusal
     {
         // With `start: in turn`, the target may be waiting for the dialler to get ready. Holding would deadlock the two.
         let awaitsTurn = rules.start == .inTurn && endpoints[to]?.pid == nil
@@ -222,21 +223,21 @@ final class Connector {
         )
     }
 
-    private func isStarting(_ node: String) -> Bool { endpoints[node]?.state == .starting }
+    private func isStarting(_ node: NodeName) -> Bool { endpoints[node]?.state == .starting }
 
-    private func isKnownPeer(_ target: String, of dialler: String) -> Bool {
+    private func isKnownPeer(_ target: NodeName, of dialler: NodeName) -> Bool {
         guard let target = endpoints[target]?.settings, let dialler = endpoints[dialler]?.settings else { return false }
-        let reachable = endpoints.all.filter(\.settings.canBeKnownPeer).map(\.settings.number)
-        return plan.mesh.knownNumbers(of: dialler.number, reachable: reachable).contains(target.number)
+        let reachable = endpoints.all.filter(\.settings.canBeKnownPeer).map(\.settings.name)
+        return plan.mesh.knownNodes(of: dialler.name, reachable: reachable).contains(target.name)
     }
 
     // MARK: Held connections
 
-    func retryHeldConnections(to node: String) {
+    func retryHeldConnections(to node: NodeName) {
         for connection in Array(held.values) where connection.to == node { connection.dialSoon() }
     }
 
-    func cancelHeldConnections(to node: String) {
+    func cancelHeldConnections(to node: NodeName) {
         for connection in Array(held.values) where connection.to == node { connection.cancel() }
     }
 
@@ -253,7 +254,7 @@ final class Connector {
 
     /// Tells the user once that holding has hidden a refusal from the program. The event is no warning, since the program
     /// may handle refusals well. It recommends `check`, which applies only to a user's node-1 with known-peers.json.
-    private func explainHolding(from: String, to: String) {
+    private func explainHolding(from: NodeName, to: NodeName) {
         guard !hasExplainedHolding, plan.original != nil, endpoints[from]?.settings.driver == .observed,
             (try? FileInfo(at: "\(layout.nodePath(from))/known-peers.json")) != nil
         else { return }
@@ -266,7 +267,6 @@ final class Connector {
 }
 
 extension Dial {
-    var names: (from: String, to: String) { (NodeName.member(from), NodeName.name(of: to)) }
 
     var hasListener: Bool { (try? TCPSocket.inode(serving: target, .tcp)) != nil }
 

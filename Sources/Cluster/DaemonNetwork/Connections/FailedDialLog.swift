@@ -7,8 +7,8 @@ import Supervision
 /// They are kept apart from the messages: a program that dials in a loop would push those out of their log.
 struct FailedDialLog {
     private struct Attempt: Equatable {
-        let from: Int
-        let to: Int
+        let from: NodeName
+        let to: NodeName
         let address: SocketAddress
         let outcome: FailedDial.Outcome
     }
@@ -23,8 +23,13 @@ struct FailedDialLog {
     private var entries: [(attempt: Attempt, microseconds: Int64, count: Int)] = []
 
     /// - Parameter microseconds: the time since 1970.
-    mutating func add(_ outcome: FailedDial.Outcome, from: Int, to: Int, at address: SocketAddress, microseconds: Int64)
-    {
+    mutating func add(
+        _ outcome: FailedDial.Outcome,
+        from: NodeName,
+        to: NodeName,
+        at address: SocketAddress,
+        microseconds: Int64
+    ) {
         let attempt = Attempt(from: from, to: to, address: address, outcome: outcome)
         let equal = entries.indices.suffix(Self.searchedEntries).last { entries[$0].attempt == attempt }
         if let equal, microseconds - entries[equal].microseconds < Self.repeatMicroseconds {
@@ -39,8 +44,8 @@ struct FailedDialLog {
         entries.map { attempt, microseconds, count in
             FailedDial(
                 time: Timestamp.text(microseconds: microseconds),
-                from: NodeName.name(of: attempt.from),
-                to: NodeName.name(of: attempt.to),
+                from: attempt.from,
+                to: attempt.to,
                 address: "\(attempt.address)",
                 outcome: attempt.outcome,
                 count: count

@@ -87,7 +87,7 @@ final class GuardedDials {
         var batch = MessageBatch()
         Array("SYN".utf8).withUnsafeBytes { type in
             Array("dial to \(dial.dialled.unmapped)".utf8).withUnsafeBytes {
-                batch.append(header, from: dial.names.from, to: dial.names.to, type: type, text: $0)
+                batch.append(header, from: dial.from.text, to: dial.to.text, type: type, text: $0)
             }
         }
         connector.report(.messages(batch.bytes))
@@ -122,7 +122,7 @@ final class GuardedDials {
 
     private func retry(_ attempt: Pending) throws(SystemCallError) {
         guard try attempt.socket.isWaiting() else { return }
-        let (from, to) = attempt.dial.names
+        let (from, to) = (attempt.dial.from, attempt.dial.to)
         guard !connector.endpoints.faults.isCut(from, to), (try? tables.cross(&attempt.dial, now: loop.now)) != nil
         else {
             return awaitRetry(of: attempt)

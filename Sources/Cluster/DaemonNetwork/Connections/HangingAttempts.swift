@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 /// Tracks the connection attempts that a silent cut leaves hanging. The daemon ends them when the link heals, so that the
 /// programs dial again.
@@ -9,14 +10,14 @@ struct HangingAttempts {
     /// The inodes of the sockets, oldest first.
     private var sockets: [LinkHistory.Ends: [UInt64]] = [:]
 
-    mutating func add(socket inode: UInt64, from: String, to: String) {
+    mutating func add(socket inode: UInt64, from: NodeName, to: NodeName) {
         let ends = LinkHistory.Ends(from: from, to: to)
         sockets[ends] = sockets[ends, default: []].suffix(Self.maxPerDirection - 1) + [inode]
     }
 
     /// Removes the attempts whose link is no longer cut, and returns their sockets by the node that has dialled.
-    mutating func removeHealed(under faults: Faults) -> [String: Set<UInt64>] {
-        var healed: [String: Set<UInt64>] = [:]
+    mutating func removeHealed(under faults: Faults) -> [NodeName: Set<UInt64>] {
+        var healed: [NodeName: Set<UInt64>] = [:]
         for (ends, inodes) in sockets where !faults.isCut(ends.from, ends.to) {
             healed[ends.from, default: []].formUnion(inodes)
             sockets[ends] = nil

@@ -1,5 +1,6 @@
 import EventLoop
 import Posix
+import Supervision
 import WireCalls
 
 /// A connection whose target cannot accept it yet: the program that dialled is connected to this process, and waits for
@@ -14,7 +15,7 @@ final class HeldConnection: EventSource {
     private static let firstPause: Duration = .microseconds(50)
     private static let maxPause: Duration = .milliseconds(20)
 
-    let to: String
+    let to: NodeName
     private let call: Dial
     /// This process's end of the connection to the program that has dialled.
     private var program: FileDescriptor?
@@ -48,7 +49,7 @@ final class HeldConnection: EventSource {
         try? program.resetWhenClosed()
         self.program = consume program
         self.call = call
-        to = call.names.to
+        to = call.to
         addresses = [call.target] + call.target.otherLoopbacks
         self.loop = loop
         self.done = done

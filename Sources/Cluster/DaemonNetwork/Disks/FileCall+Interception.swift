@@ -1,10 +1,11 @@
 import ClusterFiles
 import ControlAPI
 import Posix
+import Supervision
 
 extension FileCall {
     /// Describes a suspended call. Returns nil unless it will change or synchronise data in the cluster's directory.
-    init?(_ call: InterceptedCall, of node: String, in layout: Layout) {
+    init?(_ call: InterceptedCall, of node: NodeName, in layout: Layout) {
         // A call whose arguments cannot be read will fail, or its thread has exited.
         guard let (operation, path) = try? Self.operation(of: call), layout.holdsData(at: path) else { return nil }
         let folder = layout.nodePath(node)

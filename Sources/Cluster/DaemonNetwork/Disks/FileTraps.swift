@@ -4,6 +4,7 @@ import EventLoop
 import Glibc
 import JSON
 import Posix
+import Supervision
 
 /// Waits for a node's call on a file.
 package struct FileTrap {
@@ -11,7 +12,7 @@ package struct FileTrap {
     /// Its file is a pattern, for the whole path or for the last name in it.
     let call: FileCall
     /// Nil for any node.
-    let node: String?
+    let node: NodeName?
     /// How many matching calls have yet to come, including the one that is held.
     fileprivate var remaining: Int
     /// Whether the node is stopped after the call, instead of before it.
@@ -19,9 +20,9 @@ package struct FileTrap {
     /// How long the call waits before the trap springs, as on a slow disk. Further matching calls wait with it.
     let delay: Duration
     /// A further test that a call has to pass before it counts.
-    package var condition: (FileCall, _ node: String) -> Bool = { _, _ in true }
+    package var condition: (FileCall, _ node: NodeName) -> Bool = { _, _ in true }
 
-    package init(id: Int, _ call: FileCall, of node: String?, nth: Int, isAfter: Bool, delay: Duration) {
+    package init(id: Int, _ call: FileCall, of node: NodeName?, nth: Int, isAfter: Bool, delay: Duration) {
         self.id = id
         self.call = call
         self.node = node
@@ -30,7 +31,7 @@ package struct FileTrap {
         self.delay = delay
     }
 
-    fileprivate func matches(_ other: FileCall, of caller: String) -> Bool {
+    fileprivate func matches(_ other: FileCall, of caller: NodeName) -> Bool {
         (node ?? caller) == caller && call.matches(other) { fnmatch($1, $0, 0) == 0 } && condition(other, caller)
     }
 }
@@ -51,7 +52,7 @@ package final class FileTraps {
     func arm(_ trap: FileTrap) { armed.append(trap) }
 
     /// Counts a call, and returns the trap that holds it. The caller then has to ``hold(_:in:_:sprung:)`` it.
-    func trap(for call: FileCall, of node: String) -> FileTrap? {
+    func trap(for call: FileCall, of node: NodeName) -> FileTrap? {
         let entry = FileCallLog.Entry(call, of: node, at: Timestamp.microsecondsNow())
         log.add(entry)
         let pattern = call.generalised

@@ -4,6 +4,7 @@ import ControlAPI
 import EventLoop
 import Glibc
 import Posix
+import Supervision
 
 /// Knows what the nodes have written but not synchronised, by their suspended calls on files.
 ///
@@ -12,7 +13,7 @@ import Posix
 package final class PageCache {
     /// A file that a node has asked to create. It has no inode until the kernel has run the suspended call.
     private struct NewFile {
-        var writers: Set<String> = []
+        var writers: Set<NodeName> = []
         var hasDurableWrites = false
         var hasCachedWrites = false
         var openCount = 0
@@ -38,20 +39,20 @@ package final class PageCache {
     /// The number of files at which the deleted ones are closed.
     private var sweepCount = 64
     /// The nodes whose files are not followed, with the reason.
-    private var unfollowed: [String: String] = [:]
+    private var unfollowed: [NodeName: String] = [:]
     /// For each node, sentences about some files that seem to hold its data, although they are not followed.
-    private var exemptions: [String: Set<String>] = [:]
+    private var exemptions: [NodeName: Set<String>] = [:]
     /// The files outside ``root`` that nodes have opened for writing, with their sizes when the workload began.
     private var outsideSizes: [String: Int64] = [:]
     /// The folder in which each node has made a file without a name (`O_TMPFILE`), until it synchronises that file.
-    private var unnamedFiles: [String: String] = [:]
+    private var unnamedFiles: [NodeName: String] = [:]
     /// Whether the nodes' writes are intercepted, too.
     private var seesWrites = false
     /// Whether a node has opened a file for synchronous writes.
     private(set) var hasSynchronousFiles = false
     /// Reports the closes of all writers, which gives away those that are not intercepted.
     private var closes: FileNotifications?
-    private var started: Set<String> = []
+    private var started: Set<NodeName> = []
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in writeBackOldChanges() }
 
     init(_ layout: Layout, within root: String, _ loop: EventLoop) {
@@ -61,7 +62,7 @@ package final class PageCache {
     // MARK: Following
 
     /// Notes a call before the kernel carries it out.
-    func notice(_ call: InterceptedCall, of node: String) {
+    func notice(_ call: InterceptedCall, of node: NodeName) {
         follow(node) { () throws(SystemCallError) in
             // Names have to be resolved before the next call can change them.
             try catchUp()
@@ -115,7 +116,7 @@ package final class PageCache {
     /// Notes a sync by a program that is no node.
     ///
     /// - Parameter path: nil for all files.
-    package func synchronised(_ path: String?, among nodes: [String]) {
+    package func synchronised(_ path: String?, among nodes: [NodeName]) {
         guard let path else { return nodes.forEach(writeBack) }
         do {
             try findNewFiles()
@@ -127,7 +128,7 @@ package final class PageCache {
     }
 
     /// Counts all that a node has written as synchronised.
-    func writeBack(_ node: String) {
+    func writeBack(_ node: NodeName) {
         follow(node) { () throws(SystemCallError) in
             try findNewFiles()
             for file in files.values where file.writers.contains(node) { try file.synchronise() }
@@ -136,7 +137,7 @@ package final class PageCache {
 
     /// Writes back what a node has written at its first start. A start script rarely synchronises the configuration that
     /// it writes, and a real machine would have done so long before its power fails.
-    package func hasStarted(_ node: String) {
+    package func hasStarted(_ node: NodeName) {
         guard started.insert(node).inserted else { return }
         for path in outsideSizes.keys { outsideSizes[path] = Self.size(at: path) }
         writeBack(node)
@@ -146,15 +147,15 @@ package final class PageCache {
     }
 
     /// Stops tracking the node's writes. A power cut then takes nothing from it, until it restarts.
-    func loseTrack(of node: String, because reason: String) { unfollowed[node] = unfollowed[node] ?? reason }
+    func loseTrack(of node: NodeName, because reason: String) { unfollowed[node] = unfollowed[node] ?? reason }
 
-    func willSpawn(_ node: String, interceptingWrites: Bool) {
+    func willSpawn(_ node: NodeName, interceptingWrites: Bool) {
         seesWrites = interceptingWrites
         if unfollowed[node] != nil { forget(node) }
     }
 
     /// Closes the files of a node that has no process. From now on, all that they hold is on the disk.
-    package func forget(_ node: String) {
+    package func forget(_ node: NodeName) {
         files = files.filter { $0.value.writers != [node] }
         newFiles = newFiles.filter { $0.value.writers != [node] }
         unfollowed[node] = nil
@@ -164,12 +165,12 @@ package final class PageCache {
 
     /// Stops counting a finished job among the writers, so that a file which it has prepared for a node can lose that
     /// node's changes. Write the job's own changes back first.
-    package func release(job: String) {
+    package func release(job: NodeName) {
         forget(job)
         for file in files.values { file.writers.remove(job) }
     }
 
-    private func follow(_ node: String, _ step: () throws(SystemCallError) -> Void) {
+    private func follow(_ node: NodeName, _ step: () throws(SystemCallError) -> Void) {
         do {
             try step()
         } catch  where [ENOENT, ENOTDIR, ESRCH, EFAULT, ELOOP, ENAMETOOLONG].contains(error.code) {
@@ -195,12 +196,12 @@ package final class PageCache {
         try files[identity]?.callHasReturned(in: thread)
     }
 
-    private func exempt(_ name: String, of node: String, because reason: String) {
+    private func exempt(_ name: String, of node: NodeName, because reason: String) {
         guard exemptions[node, default: []].count < Self.maxExemptions else { return }
         exemptions[node, default: []].insert("\(name) keeps everything: \(reason)")
     }
 
-    private func synchronise(_ path: String, for node: String) throws(SystemCallError) {
+    private func synchronise(_ path: String, for node: NodeName) throws(SystemCallError) {
         let info = try FileInfo(at: path, followingLinks: true)
         if let file = files[info.identity] { return try file.synchronise() }
         if info.isDeleted { return unnamedFiles[node] = nil }
@@ -208,7 +209,7 @@ package final class PageCache {
         exempt(name, of: node, because: Self.reasonForOutside)
     }
 
-    private func open(_ given: String, for node: String, isSynchronous: Bool) throws(SystemCallError) {
+    private func open(_ given: String, for node: NodeName, isSynchronous: Bool) throws(SystemCallError) {
         let path = Directory.resolved(given)
         // A program that opens /dev/stdout reaches its log too, but does not keep its data there.
         if layout.isNodeLog(path), layout.isNodeLog(File.normalised(given)) {
@@ -320,7 +321,7 @@ package final class PageCache {
     // MARK: Losing
 
     /// Returns whether the file of a node's call has an unsynchronised append that crosses a sector boundary.
-    package func hasAppendAcrossSectors(at call: FileCall, of node: String) -> Bool {
+    package func hasAppendAcrossSectors(at call: FileCall, of node: NodeName) -> Bool {
         var crosses = false
         follow(node) { () throws(SystemCallError) in
             try findNewFiles()
@@ -331,7 +332,7 @@ package final class PageCache {
     }
 
     /// Takes from a node's files what was not synchronised. The node may have no process.
-    package func lose(changesOf node: String, tear: FileTear, into result: inout PowerCutResult)
+    package func lose(changesOf node: NodeName, tear: FileTear, into result: inout PowerCutResult)
         throws(SystemCallError)
     {
         defer { forget(node) }
@@ -359,7 +360,7 @@ package final class PageCache {
     private func loseChanges(
         in file: WrittenFile,
         named name: String,
-        of node: String,
+        of node: NodeName,
         tear: FileTear,
         into result: inout PowerCutResult
     ) throws(SystemCallError) -> Sentence? {

@@ -1,6 +1,7 @@
 import Basics
 import ControlAPI
 import Posix
+import Supervision
 
 /// A file that nodes have opened for writing, and what the disk has of it.
 ///
@@ -23,7 +24,7 @@ final class WrittenFile {
     private static let maxQuoteBytes = 48
 
     private let file: FileDescriptor
-    var writers: Set<String> = []
+    var writers: Set<NodeName> = []
     /// Whether the file was opened for synchronous writes, and these are not intercepted. A power cut then takes nothing.
     var hasUnseenDurableWrites = false
     /// Whether the file was opened for other than synchronous writes.
@@ -139,7 +140,7 @@ final class WrittenFile {
     }
 
     /// Restores the last synchronised content and returns the loss, or nil. All writers must have exited.
-    func loseChanges(of node: String, named name: String, tear: FileTear) throws(SystemCallError) -> FileLoss? {
+    func loseChanges(of node: NodeName, named name: String, tear: FileTear) throws(SystemCallError) -> FileLoss? {
         guard let (disk, current) = try images() else { return nil }
         let torn = wasSized(from: disk.size, to: current.size) ? nil : current.torn(since: disk, by: tear)
         // After a truncation the new data lies in other blocks than the old, so the two cannot mix.

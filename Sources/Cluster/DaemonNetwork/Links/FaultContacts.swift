@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 import WireCalls
 
 /// Collects the effects of the faults of links. The request that replaces the faults gets them in its answer.
@@ -12,12 +13,12 @@ struct FaultContacts {
     /// The contacts for each unanswered request, by the revision of the faults that it has set.
     private var awaited: [Int: Set<FaultContact>] = [:]
 
-    mutating func cut(from: String, to: String) { current.insert(FaultContact(from: from, to: to, effect: .cut)) }
+    mutating func cut(from: NodeName, to: NodeName) { current.insert(FaultContact(from: from, to: to, effect: .cut)) }
 
     /// Notes the faults that hold a handshake up, in both directions.
     mutating func handshake(of dial: Dial, among endpoints: Endpoints) {
         let isLost = endpoints.roundTrip(of: dial) == nil
-        for (from, to) in [dial.names, (dial.names.to, dial.names.from)] {
+        for (from, to) in [(dial.from, dial.to), (dial.to, dial.from)] {
             guard isLost || endpoints.faults.impairment(from: from, to: to).delayMilliseconds > 0 else { continue }
             current.insert(FaultContact(from: from, to: to, effect: isLost ? .loss : .delay))
         }

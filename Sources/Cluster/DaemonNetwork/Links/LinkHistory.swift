@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Supervision
 import WireModel
 
 /// Decides whether two programs still count as linked after their connection closes, and explains lost links.
@@ -10,8 +11,8 @@ struct LinkHistory {
     /// The ends of a connection.
     struct Ends: Hashable {
         /// The node that dialled.
-        let from: String
-        let to: String
+        let from: NodeName
+        let to: NodeName
 
         var reversed: Ends { Ends(from: to, to: from) }
     }
@@ -50,8 +51,8 @@ struct LinkHistory {
     private var lingering: [Ends: (until: Instant, isHTTP: Bool)] = [:]
     private var losses: [Ends: Loss] = [:]
     private var closedAt: [Ends: Instant] = [:]
-    private var exitedAt: [String: Instant] = [:]
-    private var disturbedAt: [String: Instant] = [:]
+    private var exitedAt: [NodeName: Instant] = [:]
+    private var disturbedAt: [NodeName: Instant] = [:]
 
     /// The links that were lost, and not dialled again with success.
     var lost: some Collection<Ends> { losses.keys }
@@ -81,7 +82,7 @@ struct LinkHistory {
     }
 
     /// A node's state or faults have changed, so the others get time to dial it.
-    mutating func disturbed(_ node: String, now: Instant) { disturbedAt[node] = now }
+    mutating func disturbed(_ node: NodeName, now: Instant) { disturbedAt[node] = now }
 
     /// The last connection with these ends has closed.
     mutating func closed(_ connection: Connection, by cause: Cause?, isReverseOpen: Bool, now: Instant) {
@@ -98,7 +99,7 @@ struct LinkHistory {
     }
 
     /// A node's process has exited. Its connections close shortly before or after this call.
-    mutating func exited(_ node: String, now: Instant) {
+    mutating func exited(_ node: NodeName, now: Instant) {
         exitedAt[node] = now
         losses = losses.filter { $0.key.from != node }
         for (ends, loss) in losses where ends.to == node && loss.cause == nil && now - loss.at < Self.moment {
@@ -130,7 +131,7 @@ struct LinkHistory {
             : nil
     }
 
-    private func hasExited(_ node: String, since instant: Instant) -> Bool {
+    private func hasExited(_ node: NodeName, since instant: Instant) -> Bool {
         exitedAt[node].map { $0 > instant } ?? false
     }
 }

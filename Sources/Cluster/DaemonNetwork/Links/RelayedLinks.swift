@@ -31,18 +31,18 @@ final class RelayedLinks {
     /// How many datagrams were dropped since the faults have last changed, because too many waited.
     private var overflow: [Ends: Int] = [:]
     /// How many datagrams each node's uplink and downlink have dropped since its process started.
-    private var uplinkDrops: [String: Int] = [:]
-    private var downlinkDrops: [String: Int] = [:]
+    private var uplinkDrops: [NodeName: Int] = [:]
+    private var downlinkDrops: [NodeName: Int] = [:]
     private(set) var hasSeenWebSocket = false
     /// Whether nodes have spoken a protocol without transactions. HTTP carries them only with `websocket: false`.
     private(set) var hasSeenOtherProtocol = false
     private var nextID = 1
     private var history = LinkHistory()
     /// The process of each node, to notice its exit even if the next one starts at once.
-    private var pids: [String: Int32] = [:]
+    private var pids: [NodeName: Int32] = [:]
     /// The nodes whose process has exited, and that have no new one yet.
-    private var exited: Set<String> = []
-    private var ready: Set<String> = []
+    private var exited: Set<NodeName> = []
+    private var ready: Set<NodeName> = []
     private lazy var expiry = DeadlineTimer(loop) { [unowned self] in expire { _ in false } }
 
     init(_ endpoints: Endpoints, _ loop: EventLoop, report: @escaping (NetworkEvent) -> Void) {
@@ -53,7 +53,7 @@ final class RelayedLinks {
 
     // MARK: Connections
 
-    func dialled(from: String, to: String) { history.dialled(Ends(from: from, to: to), now: loop.now) }
+    func dialled(from: NodeName, to: NodeName) { history.dialled(Ends(from: from, to: to), now: loop.now) }
 
     /// Returns an id that no connection in the wire process has.
     func makeID() -> Int {
@@ -62,14 +62,14 @@ final class RelayedLinks {
     }
 
     /// Adds a connection that an earlier daemon has made.
-    func adopt(_ id: Int, from: String, to: String) {
+    func adopt(_ id: Int, from: NodeName, to: NodeName) {
         nextID = max(nextID, id + 1)
         opened(id, from: from, to: to)
     }
 
-    func opened(_ id: Int, from: String, to: String) {
+    func opened(_ id: Int, from: NodeName, to: NodeName) {
         // The wire also carries connections from a NAT to programs that are no nodes, and those of the client.
-        if from == to || from == NodeName.client { return }
+        if from == to || from == .client { return }
         let ends = Ends(from: from, to: to)
         let connection = LinkHistory.Connection(ends: ends, openedAt: loop.now)
         if connections.updateValue(connection, forKey: id) == nil { counts[ends, default: 0] += 1 }
@@ -114,7 +114,7 @@ final class RelayedLinks {
     var connectsOnDemand: Bool { !httpConnections.isEmpty || briefLinks.contains { _ in true } }
 
     /// Returns the nodes with which this one connects on demand.
-    func onDemandPeers(of node: String) -> Set<String> {
+    func onDemandPeers(of node: NodeName) -> Set<NodeName> {
         let links = (Array(httpConnections.values) + briefLinks).filter { $0.from == node || $0.to == node }
         return Set(links.map { $0.from == node ? $0.to : $0.from })
     }
@@ -133,7 +133,7 @@ final class RelayedLinks {
 
     var hasDatagrams: Bool { !datagrams.isEmpty }
 
-    func sendsDatagrams(from: String, to: String, areTyped: Bool) {
+    func sendsDatagrams(from: NodeName, to: NodeName, areTyped: Bool) {
         let ends = Ends(from: from, to: to)
         // The report may have crossed a cut or an exit.
         guard cut(ends) == nil, [from, to].allSatisfy({ endpoints[$0]?.pid != nil }) else { return }
@@ -143,7 +143,7 @@ final class RelayedLinks {
         report(.link(from: from, to: to, isOpen: true))
     }
 
-    func overflowed(from: String, to: String, count: Int, reason: DropReason?) {
+    func overflowed(from: NodeName, to: NodeName, count: Int, reason: DropReason?) {
         switch reason {
         case .uplinkFull: if pids[from] != nil { uplinkDrops[from, default: 0] += count }
         case .downlinkFull: if pids[to] != nil { downlinkDrops[to, default: 0] += count }
@@ -153,7 +153,7 @@ final class RelayedLinks {
 
     /// What `status` says about nodes that have more traffic than their lines take.
     var fullLines: [Sentence] {
-        func notes(_ drops: [String: Int], _ cause: String) -> [Sentence] {
+        func notes(_ drops: [NodeName: Int], _ cause: String) -> [Sentence] {
             drops.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { node, count in
                 "\(node: node) \(cause), which has dropped \(ReadableText.count(count, "datagram"))"
             }
@@ -185,7 +185,9 @@ final class RelayedLinks {
         while let entry = try reader.next() {
             // These only answer the peer's messages.
             if entry.type.elementsEqual("SUCCESS".utf8) || entry.type.elementsEqual("ERROR".utf8) { continue }
-            let (from, to) = (String(decoding: entry.from, as: UTF8.self), String(decoding: entry.to, as: UTF8.self))
+            guard let from = NodeName(linkEnd: String(decoding: entry.from, as: UTF8.self)),
+                let to = NodeName(linkEnd: String(decoding: entry.to, as: UTF8.self))
+            else { continue }
             history.spoke(Ends(from: from, to: to))
         }
     }
@@ -214,7 +216,7 @@ final class RelayedLinks {
     ///
     /// The wire keeps such a connection until the peer closes its end too. A peer that never reads from it does not, and
     /// a fault may keep the exit from the peer.
-    private func forgetConnections(ofEarlierProcess node: String) {
+    private func forgetConnections(ofEarlierProcess node: NodeName) {
         for (id, connection) in connections where connection.ends.from == node || connection.ends.to == node {
             closed(id)
             abandoned[id] = connection.ends
@@ -267,7 +269,7 @@ final class RelayedLinks {
     }
 
     /// Returns whether any datagram between two nodes has had a type; nil if they have exchanged none.
-    func haveTypedDatagrams(_ one: String, _ other: String) -> Bool? {
+    func haveTypedDatagrams(_ one: NodeName, _ other: NodeName) -> Bool? {
         let known = [Ends(from: one, to: other), Ends(from: other, to: one)].compactMap { datagrams[$0] }
         return known.isEmpty ? nil : known.contains(true)
     }

@@ -1,6 +1,7 @@
 import Basics
 import ControlAPI
 import JSON
+import Supervision
 import WireModel
 
 /// Keeps the clients' traps for messages and file calls. A client refers to each trap by a name of its choice.
@@ -58,12 +59,12 @@ package final class TrapRequests {
         requests[name] = request
     }
 
-    func sprung(_ id: Int, from: String, to: String, type: String, summary: String, newFile: String? = nil) {
+    func sprung(_ id: Int, from: NodeName, to: NodeName, type: String, summary: String, newFile: String? = nil) {
         guard let (name, request) = requests.first(where: { $0.value.id == id }) else { return }
         requests[name]?.waiting = nil
         let shown = Self.name(ofType: type, summary: summary)
         var held: JSONObject = [
-            "from": .string(from), "to": .string(to), "type": .string(type), "name": .string(shown),
+            "from": .node(from), "to": .node(to), "type": .string(type), "name": .string(shown),
         ]
         held["new_file"] = newFile.map { .string(ReadableText.onOneLine($0)) }
         request.waiting?.reply(.success(.object(held)))

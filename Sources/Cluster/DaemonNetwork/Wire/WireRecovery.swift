@@ -40,7 +40,7 @@ struct WireRecovery {
         DaemonLog.noting {
             let unknown = try TCPSocket.serving(.tcp).filter { book.socket(.tcp, at: $0.local) == nil }
             for calls in intercepted {
-                guard let node = NodeName.number(ofName: calls.node) else { continue }
+                let node = calls.node
                 let held = Set(ProcessTree.members(under: calls.pid).flatMap(TCPSocket.inodes))
                 for socket in unknown where held.contains(socket.inode) {
                     let (address, inode) = (socket.local, socket.inode)
@@ -64,7 +64,7 @@ struct WireRecovery {
             let ofNodes = Set(intercepted.flatMap { ProcessTree.members(under: $0.pid) }.flatMap(TCPSocket.inodes))
             let relayed = Set(connected.filter { !ofNodes.contains($0.inode) }.map { [$0.remote, $0.local] })
             let dialled = connected.filter { !relayed.contains([$0.local, $0.remote]) }.compactMap { socket in
-                book.node(listeningAt: socket.remote).map { (target: NodeName.name(of: $0), inode: socket.inode) }
+                book.node(listeningAt: socket.remote).map { (target: $0, inode: socket.inode) }
             }
             if dialled.isEmpty { return }
             for calls in intercepted {

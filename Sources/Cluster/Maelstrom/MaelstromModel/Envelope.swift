@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import JSON
+import Supervision
 
 // Maelstrom's nodes write one JSON object a line: `{"src": "n0", "dest": "n1", "body": {"type": …}}`. This target decides
 // what such a line means. docs/reference/maelstrom.md describes the protocol.
@@ -15,7 +16,7 @@ import JSON
 /// Somebody who sends and receives messages.
 package enum Party: Hashable, Sendable {
     /// The number is the supervisor's: 1 for node-1.
-    case node(Int)
+    case node(NodeName)
     case client(Int)
     case service(Service)
 
@@ -99,7 +100,7 @@ extension MaelstromPlan {
 
     package func name(of party: Party) -> String {
         switch party {
-        case .node(let number): id(of: number)
+        case .node(let node): id(of: node)
         case .client(let number): "c\(number)"
         case .service(let service): service.rawValue
         }
@@ -114,7 +115,7 @@ extension MaelstromPlan {
         }
         let number = digits.reduce(0) { 10 * $0 + Int($1 - UInt8(ascii: "0")) }
         if name[0] == UInt8(ascii: "c") { return .client(number) }
-        return name[0] == UInt8(ascii: "n") && number >= firstID ? .node(number + 1 - firstID) : nil
+        return name[0] == UInt8(ascii: "n") && number >= firstID ? .node(NodeName(number + 1 - firstID)) : nil
     }
 
     /// Draws the time that one message takes.

@@ -1,5 +1,6 @@
 import ClusterConfig
 import JSON
+import Supervision
 
 /// The requests, `init` and `topology`, that a node must answer after each start before it serves clients.
 package struct Greeting {
@@ -9,7 +10,7 @@ package struct Greeting {
     package private(set) var flaw: Mistake?
 
     /// - Parameter members: the numbers of all nodes, in ascending order.
-    package init(of node: Int, among members: [Int], _ plan: MaelstromPlan) {
+    package init(of node: NodeName, among members: [NodeName], _ plan: MaelstromPlan) {
         let ids = members.map(plan.id)
         requests = [["type": "init", "node_id": .string(plan.id(of: node)), "node_ids": .strings(ids)]]
         guard plan.workload == .broadcast else { return }

@@ -1,5 +1,6 @@
 import ClusterConfig
 import Planning
+import Supervision
 
 /// Caches the comparison of each folder with a revision of the template and a plan.
 ///
@@ -13,7 +14,7 @@ struct ComparedFolders {
         var isDetailed = true
     }
 
-    private var entries: [Int: Entry] = [:]
+    private var entries: [NodeName: Entry] = [:]
     private var latestMembers: (roster: NodeRoster, plan: ClusterPlan, nodes: [NodeSettings])?
 
     /// Returns the nodes of a roster. Folders that were made together have the same one.
@@ -24,16 +25,16 @@ struct ComparedFolders {
         return nodes
     }
 
-    func changes(of number: Int, revision: Int, plan: ClusterPlan, detail: FileChanges.Detail) -> FileChanges? {
-        guard let entry = entries[number], entry.revision == revision, entry.plan == plan else { return nil }
+    func changes(of node: NodeName, revision: Int, plan: ClusterPlan, detail: FileChanges.Detail) -> FileChanges? {
+        guard let entry = entries[node], entry.revision == revision, entry.plan == plan else { return nil }
         return entry.isDetailed || detail == .reasonsForRestart ? entry.changes : nil
     }
 
-    mutating func note(_ changes: FileChanges, of number: Int, revision: Int, plan: ClusterPlan) {
-        entries[number] = Entry(revision: revision, plan: plan, changes: changes)
+    mutating func note(_ changes: FileChanges, of node: NodeName, revision: Int, plan: ClusterPlan) {
+        entries[node] = Entry(revision: revision, plan: plan, changes: changes)
     }
 
-    mutating func forget(_ number: Int) { entries[number] = nil }
+    mutating func forget(_ node: NodeName) { entries[node] = nil }
 
     /// Drops all entries except those of up-to-date folders, which stay valid when members or copies change.
     mutating func forgetDetails() {

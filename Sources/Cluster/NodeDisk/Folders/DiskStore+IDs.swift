@@ -3,10 +3,11 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
+import Supervision
 
 /// Keeps each node's id in the `InitRecord` in its folder.
 extension DiskStore: IDStore {
-    func initRecord(of name: String) -> InitRecord { InitRecord(in: layout.nodePath(name)) }
+    func initRecord(of name: NodeName) -> InitRecord { InitRecord(in: layout.nodePath(name)) }
 
     package func id(of node: NodeSettings) -> String? {
         var id: String?
@@ -26,7 +27,7 @@ extension DiskStore: IDStore {
             guard try onDisk(node, folders.isOurs(node.name, node.folder)) else {
                 let advice =
                     "put it back, or remove the node from the cluster with: "
-                    + "supervisor remove \(node.settings.number) --keep"
+                    + "supervisor remove \(node.name.number) --keep"
                 throw APIError(
                     .conflict,
                     "the hook `init` cannot run, because the folder of \(node: node.name) is gone; \(advice)"

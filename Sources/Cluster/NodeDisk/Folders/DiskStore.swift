@@ -10,7 +10,7 @@ import Supervision
 /// The ``NodeStore`` in the cluster's directory.
 package final class DiskStore: NodeStore {
     /// The number of the user's own node that is the template; nil if there is none.
-    private var original: Int? { applied.current.plan.original }
+    private var original: NodeName? { applied.current.plan.original }
     let layout: Layout
     let copy: CopyCleaner?
     let templates: Templates
@@ -19,7 +19,7 @@ package final class DiskStore: NodeStore {
     private let applied: AppliedConfiguration
     private let sync: FolderSync
     /// The user's clones that the latest survey has found.
-    private var clones: [Int: HandMadeClone] = [:]
+    private var clones: [NodeName: HandMadeClone] = [:]
     private var compared = ComparedFolders()
     private var hasHadFile: Bool
 
@@ -41,7 +41,7 @@ package final class DiskStore: NodeStore {
     }
 
     /// A copy ends with its command, so nothing in it has to survive a power cut.
-    func bringToDisk(_ names: [String]) {
+    func bringToDisk(_ names: [NodeName]) {
         if copy == nil { sync.add(names.map(layout.nodePath)) }
     }
 
@@ -60,23 +60,23 @@ package final class DiskStore: NodeStore {
 
     // MARK: New folders
 
-    package func survey(besides known: Set<Int>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey {
+    package func survey(besides known: Set<NodeName>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey {
         try reloadTemplates(of: plan, for: nil)
         guard access(layout.directory, W_OK | X_OK) == 0 else {
             throw APIError(.internalError, "cannot create nodes here: \(SystemCallError("write to", layout.directory))")
         }
         let names = try withAPIError(.internalError, "cannot read the cluster's directory") {
-            try Directory.list(layout.directory)
+            try layout.nodesWithFolders()
         }
-        let unknown = names.compactMap(NodeName.number(ofName:)).filter { !known.contains($0) && $0 != plan.original }
+        let unknown = names.filter { !known.contains($0) && $0 != plan.original }
         let family = plan.original.map { (unknown + [$0]).sorted().map(plan.node) }
         var survey = FolderSurvey()
         if !unknown.isEmpty { survey.advice = OriginalNode.advice(in: layout) }
         clones = [:]
         for node in unknown.map(plan.node) {
-            survey.entries[node.number] = try examine(folderOf: node, asCloneAmong: family)
-            guard case .kept = survey.entries[node.number] else { continue }
-            survey.keptRoles[node.number] = FolderIdentity.role(in: layout.nodePath(node.name))
+            survey.entries[node.name] = try examine(folderOf: node, asCloneAmong: family)
+            guard case .kept = survey.entries[node.name] else { continue }
+            survey.keptRoles[node.name] = FolderIdentity.role(in: layout.nodePath(node.name))
         }
         return survey
     }
@@ -95,7 +95,7 @@ package final class DiskStore: NodeStore {
         } catch {
             return .foreign(isUsers: origin == .user, obstacle: "\(error)")
         }
-        clones[node.number] = clone
+        clones[node.name] = clone
         return .clone
     }
 
@@ -117,10 +117,10 @@ package final class DiskStore: NodeStore {
             record: record
         )
         for folder in new {
-            let number = folder.node.settings.number
-            compared.forget(number)
+            let name = folder.node.settings.name
+            compared.forget(name)
             if folder.isFromTemplate {
-                compared.note(FileChanges(), of: number, revision: templates.revision, plan: cluster)
+                compared.note(FileChanges(), of: name, revision: templates.revision, plan: cluster)
             }
         }
         bringToDisk(new.filter { $0.isFromTemplate || !$0.addedFiles.isEmpty }.map(\.node.name))
@@ -147,9 +147,9 @@ package final class DiskStore: NodeStore {
     )
         throws(APIError) -> FileChanges
     {
-        let number = node.settings.number
-        if number == original { return FileChanges() }
-        if let known = compared.changes(of: number, revision: templates.revision, plan: plan, detail: detail) {
+        let name = node.settings.name
+        if name == original { return FileChanges() }
+        if let known = compared.changes(of: name, revision: templates.revision, plan: plan, detail: detail) {
             return known
         }
         let files = try templates.files(of: node.settings, among: all())
@@ -169,15 +169,15 @@ package final class DiskStore: NodeStore {
                 try templates.files(of: node.settings, among: compared.members(of: $0, in: plan))
             }
         }
-        compared.note(changes, of: number, revision: templates.revision, plan: plan)
+        compared.note(changes, of: name, revision: templates.revision, plan: plan)
         return changes
     }
 
-    package func forgetComparison(of node: StoredNode) { compared.forget(node.settings.number) }
+    package func forgetComparison(of node: StoredNode) { compared.forget(node.settings.name) }
 
     package func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
         if changes.written.isEmpty, changes.deleted.isEmpty, changes.spared.isEmpty, !changes.isUnfinished { return }
-        compared.forget(node.settings.number)
+        compared.forget(node.settings.name)
         try withAPIError(.internalError, "cannot copy the template's changes to \(node: node.name)") {
             try InstalledFiles.install(
                 changes.written,
@@ -204,7 +204,7 @@ package final class DiskStore: NodeStore {
     }
 
     package func renew(_ node: StoredNode, among all: [NodeSettings]) throws(APIError) {
-        compared.forget(node.settings.number)
+        compared.forget(node.settings.name)
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot reset the cluster") {
             let record = initRecord(of: node.name)
@@ -237,15 +237,13 @@ package final class DiskStore: NodeStore {
         }
     }
 
-    package func reclaimFolders(upTo size: Int, besides known: Set<Int>) throws(SystemCallError) -> [Int:
+    package func reclaimFolders(upTo size: Int, besides known: Set<NodeName>) throws(SystemCallError) -> [NodeName:
         FolderIdentity]
     {
-        var found: [Int: FolderIdentity] = [:]
-        for name in try Directory.list(layout.directory) {
-            guard let number = NodeName.number(ofName: name), !known.contains(number),
-                let folder = try FolderIdentity.read(in: layout.nodePath(name))
-            else { continue }
-            if number > size { _ = try folders.delete(name, folder) } else { found[number] = folder }
+        var found: [NodeName: FolderIdentity] = [:]
+        for name in try layout.nodesWithFolders() where !known.contains(name) {
+            guard let folder = try FolderIdentity.read(in: layout.nodePath(name)) else { continue }
+            if name.number > size { _ = try folders.delete(name, folder) } else { found[name] = folder }
         }
         return found
     }
@@ -268,17 +266,17 @@ package final class DiskStore: NodeStore {
         // The new port must not count as a change by the user.
         if try installed.mayReplace(name, in: folder) { file.record?.content = Fingerprint(of: file.contents) }
         try InstalledFiles.install([file], in: folder)
-        compared.forget(node.settings.number)
+        compared.forget(node.settings.name)
     }
 
-    package func repairRecords(of nodes: [StoredNode]) -> Set<Int> {
+    package func repairRecords(of nodes: [StoredNode]) -> Set<NodeName> {
         let all = nodes.map(\.settings)
-        var unfinished: Set<Int> = []
-        for node in nodes where node.settings.number != original {
+        var unfinished: Set<NodeName> = []
+        for node in nodes where node.settings.name != original {
             let folder = layout.nodePath(node.name)
             var installed = InstalledFiles(in: folder)
             DaemonLog.noting { try installed.removeTemporaryFiles(in: folder) }
-            if installed.isUnfinished { unfinished.insert(node.settings.number) }
+            if installed.isUnfinished { unfinished.insert(node.settings.name) }
             if installed.roster != nil { continue }
             DaemonLog.noting {
                 let files = try templates.files(of: node.settings, among: all)
@@ -356,10 +354,8 @@ package final class DiskStore: NodeStore {
     }
 
     package func foreignFolders(besides named: [String]) -> [String] {
-        let original = original.map { layout.nodePath(NodeName.name(of: $0)) }
-        let names = (try? Directory.list(layout.directory)) ?? []
-        return names.filter { NodeName.number(ofName: $0) != nil }.sorted()
-            .map { layout.nodePath($0) }
+        let original = original.map { layout.nodePath($0) }
+        return ((try? layout.nodesWithFolders()) ?? []).map(layout.nodePath)
             .filter { path in !named.contains { $0.hasPrefix("\(path):") } }
             .map {
                 $0 == original

@@ -15,7 +15,7 @@ package enum FolderAccess {
 
     /// Closes the folders of nodes, kept ones too, that other users can list. Releases before 0.30.0 have made them so.
     package static func closeOpenFolders(in layout: Layout) throws(SystemCallError) {
-        for name in try Directory.list(layout.directory) where NodeName.number(ofName: name) != nil {
+        for name in try layout.nodesWithFolders() {
             let path = layout.nodePath(name)
             DaemonLog.noting { () throws(SystemCallError) in
                 guard let info = try FileInfo.ifExists(at: path), info.kind == .folder,

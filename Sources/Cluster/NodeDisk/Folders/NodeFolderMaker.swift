@@ -5,6 +5,7 @@ import ControlAPI
 import Glibc
 import Planning
 import Posix
+import Supervision
 
 /// Makes the folders `node-1`, `node-2` and so on from the template.
 ///
@@ -25,15 +26,15 @@ struct NodeFolderMaker {
     func makeFolders(
         for plan: NewNodes,
         by cluster: ClusterPlan,
-        clones: [Int: HandMadeClone],
+        clones: [NodeName: HandMadeClone],
         rotatedLogs: Int,
         record: ([NewFolder]) throws(SystemCallError) -> Void
     ) throws(APIError) -> [NewFolder] {
         // Placeholders are filled in first, so that a mistake in the template writes nothing.
-        var files: [Int: [NodeFile]] = [:]
+        var files: [NodeName: [NodeFile]] = [:]
         for (node, folder) in plan.nodes {
             switch folder {
-            case .fromTemplate: files[node.number] = try render(node, among: plan.all)
+            case .fromTemplate: files[node.name] = try render(node, among: plan.all)
             case .kept: try checkPort(ofKept: node)
             case .madeByUser: try checkLog(ofUsers: node, keeping: rotatedLogs)
             }
@@ -42,9 +43,9 @@ struct NodeFolderMaker {
         var new: [NewFolder] = []
         do throws(SystemCallError) {
             for (node, folder) in plan.nodes {
-                let identity = try prepare(node, folder, with: files[node.number] ?? [], in: cluster)
+                let identity = try prepare(node, folder, with: files[node.name] ?? [], in: cluster)
                 let stored = StoredNode(settings: node, folder: identity)
-                let added = try clones[node.number]?.complete() ?? []
+                let added = try clones[node.name]?.complete() ?? []
                 new.append(NewFolder(node: stored, isFromTemplate: folder == .fromTemplate, addedFiles: added))
             }
             let made = new.filter(\.isFromTemplate).map(\.node.settings)
@@ -88,7 +89,7 @@ struct NodeFolderMaker {
             }
             return identity
         case .fromTemplate:
-            let hostName = cluster.hosts == .separate ? node.name : nil
+            let hostName = cluster.hosts == .separate ? node.name.text : nil
             return try prepare(node.name, files, role: node.role, hostName: hostName)
         }
     }
@@ -96,7 +97,7 @@ struct NodeFolderMaker {
     /// Writes a complete folder under `.supervisor/`.
     ///
     /// - Returns: the folder's identity, which has to be recorded before ``moveIntoPlace(_:)``.
-    func prepare(_ name: String, _ files: [NodeFile], role: NodeRole? = nil, hostName: String? = nil)
+    func prepare(_ name: NodeName, _ files: [NodeFile], role: NodeRole? = nil, hostName: String? = nil)
         throws(SystemCallError) -> FolderIdentity
     {
         let path = layout.unfinishedNodePath(name)
@@ -116,14 +117,14 @@ struct NodeFolderMaker {
     /// Gives a prepared folder the node's name.
     ///
     /// - Throws: EEXIST if anything has that name.
-    func moveIntoPlace(_ name: String) throws(SystemCallError) {
+    func moveIntoPlace(_ name: NodeName) throws(SystemCallError) {
         let path = layout.nodePath(name)
         if try FileInfo.ifExists(at: path) != nil { throw SystemCallError("rename", path, code: EEXIST) }
         try File.rename(layout.unfinishedNodePath(name), to: path)
     }
 
     /// Moves a node's folder into the bin. An empty folder with the same id and the same ``InitRecord`` takes its place.
-    func replaceByEmptyFolder(_ name: String, movingInto entry: BinEntry) throws(SystemCallError) {
+    func replaceByEmptyFolder(_ name: NodeName, movingInto entry: BinEntry) throws(SystemCallError) {
         let (old, new) = (layout.nodePath(name), layout.unfinishedNodePath(name))
         try folders.deleteLeftover(new)
         try Directory.create(new, mode: FolderAccess.closedMode)
@@ -135,7 +136,7 @@ struct NodeFolderMaker {
 
     /// Replaces everything in a node's folder with `files`, as a reset does. The folder's id stays, so it is known as
     /// ours at every moment.
-    func refill(_ name: String, with files: [NodeFile], keeping isKept: (String) -> Bool = { _ in false })
+    func refill(_ name: NodeName, with files: [NodeFile], keeping isKept: (String) -> Bool = { _ in false })
         throws(SystemCallError)
     {
         let path = layout.nodePath(name)

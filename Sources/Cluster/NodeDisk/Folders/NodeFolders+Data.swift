@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import Posix
+import Supervision
 
 /// Decides whether a folder is worth an entry in the bin.
 extension NodeFolders {
@@ -9,7 +10,7 @@ extension NodeFolders {
 
     /// Returns whether a folder of ours has anything but our own files, logs, an empty pool and unchanged copies of the
     /// template. Whatever cannot be read counts as data.
-    func holdsData(_ name: String, _ identity: FolderIdentity) -> Bool {
+    func holdsData(_ name: NodeName, _ identity: FolderIdentity) -> Bool {
         do throws(SystemCallError) {
             guard identity != .original, try isOurs(name, identity) else { return false }
             let folder = layout.nodePath(name)

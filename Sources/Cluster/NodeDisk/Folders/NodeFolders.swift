@@ -20,18 +20,18 @@ package struct NodeFolders {
     package init(layout: Layout) { self.layout = layout }
 
     /// Whether the node's folder is the recorded one.
-    package func isOurs(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
+    package func isOurs(_ name: NodeName, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
         try isFolder(layout.nodePath(name), identity)
     }
 
     /// Whether the recorded folder is complete but not yet moved into place.
-    func isUnfinished(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
+    func isUnfinished(_ name: NodeName, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
         guard identity != .original, try FileInfo.ifExists(at: layout.nodePath(name)) == nil else { return false }
         return try isFolder(layout.unfinishedNodePath(name), identity)
     }
 
     /// Whether somebody has put another file or folder in the place of the node's folder. False if nothing is there.
-    package func isReplaced(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
+    package func isReplaced(_ name: NodeName, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
         // The usual answer takes the fewest calls, because every start of a node asks.
         if try isOurs(name, identity) { return false }
         return try FileInfo.ifExists(at: layout.nodePath(name)) != nil
@@ -49,7 +49,7 @@ package struct NodeFolders {
     /// Deletes a node's folder if it is the recorded one; of the original, only the log. A missing folder counts as deleted.
     ///
     /// - Parameter entry: gets the folder; nil to erase the folder.
-    func delete(_ name: String, _ identity: FolderIdentity, into entry: BinEntry? = nil) throws(SystemCallError)
+    func delete(_ name: NodeName, _ identity: FolderIdentity, into entry: BinEntry? = nil) throws(SystemCallError)
         -> Deletion
     {
         let path = layout.nodePath(name)
@@ -117,6 +117,6 @@ package struct NodeFolders {
 
     package static func isLeftover(_ name: String) -> Bool {
         let parts = name.split(separator: ".", omittingEmptySubsequences: false)
-        return parts.count == 2 && NodeName.number(in: String(parts[0])) != nil && ["new", "old"].contains(parts[1])
+        return parts.count == 2 && NodeName(typed: String(parts[0])) != nil && ["new", "old"].contains(parts[1])
     }
 }

@@ -3,6 +3,7 @@ import ClusterFiles
 import ControlAPI
 import Planning
 import Posix
+import Supervision
 
 // The store keeps what outlasts processes: the nodes' folders, their ids and the state file.
 //
@@ -25,14 +26,14 @@ package struct StoredNode {
         self.folder = folder
     }
 
-    var name: String { settings.name }
+    var name: NodeName { settings.name }
 }
 
 /// In all methods, `all` has the nodes that placeholders may name.
 package protocol NodeStore: AnyObject {
     func loadPlan(variables: [String: String]) throws(APIError) -> ClusterPlan
     /// Reads the template again, and looks for folders that belong to no known node.
-    func survey(besides known: Set<Int>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey
+    func survey(besides known: Set<NodeName>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey
     /// Makes the folders of the new nodes: all of them, or none.
     ///
     /// - Parameter record: has to write the nodes into the state file. It is called before the folders get their names,
@@ -67,7 +68,8 @@ package protocol NodeStore: AnyObject {
     /// Leaves the node with the files of the template and of the hooks `init` and `setup`, and with its log.
     func wipe(_ node: StoredNode, among all: [NodeSettings]) throws(APIError)
     /// Returns the folders of former nodes up to a number, and deletes those above it.
-    func reclaimFolders(upTo size: Int, besides known: Set<Int>) throws(SystemCallError) -> [Int: FolderIdentity]
+    func reclaimFolders(upTo size: Int, besides known: Set<NodeName>) throws(SystemCallError) -> [NodeName:
+        FolderIdentity]
 
     /// Finds the folder of an earlier daemon's node, and returns false if it is gone.
     func recover(_ node: StoredNode) throws(SystemCallError) -> Bool
@@ -75,7 +77,7 @@ package protocol NodeStore: AnyObject {
     func movePort(of node: StoredNode, from old: Int, to new: Int) throws(SystemCallError)
     /// Completes the records of installed files that earlier releases have left, and clears up after a killed daemon.
     /// Returns the nodes into whose folders that daemon was copying files.
-    func repairRecords(of nodes: [StoredNode]) -> Set<Int>
+    func repairRecords(of nodes: [StoredNode]) -> Set<NodeName>
     /// Returns whether a node's folder was deleted. One that was only moved may come back.
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool
 

@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import Posix
+import Supervision
 
 /// Saves the files that the hook `setup` has created in a node, when `down` deletes that node but keeps others.
 ///
@@ -13,7 +14,7 @@ import Posix
 package struct SavedSetups {
     private struct Entry {
         let path: String
-        let number: Int
+        let name: NodeName
         let role: NodeRole
     }
 
@@ -31,7 +32,7 @@ package struct SavedSetups {
         try Tree.deleteAny(unfinished)
         try Directory.create(unfinished, mode: 0o700)
         try record.copy(over: InitRecord(in: unfinished))
-        let path = "\(layout.stateFolder)/\(Self.prefix)\(node.number).\(role.name).\(role.index)"
+        let path = "\(layout.stateFolder)/\(Self.prefix)\(node.name.number).\(role.name).\(role.index)"
         try Tree.deleteAny(path)
         try File.rename(unfinished, to: path)
     }
@@ -43,7 +44,7 @@ package struct SavedSetups {
         let entries = try entries()
         var used: [String] = []
         for node in nodes {
-            let ofRenamedRole = entries.first { $0.number == node.number && plan.role(named: $0.role.name) == nil }
+            let ofRenamedRole = entries.first { $0.name == node.name && plan.role(named: $0.role.name) == nil }
             guard let entry = entries.first(where: { $0.role == node.role }) ?? ofRenamedRole else { continue }
             let record = InitRecord(in: layout.unfinishedNodePath(node.name))
             try InitRecord(in: entry.path).copy(over: record)
@@ -67,7 +68,11 @@ package struct SavedSetups {
             let parts = name.split(separator: ".").map(String.init)
             guard name.hasPrefix(Self.prefix), parts.count == 4, let number = Int(parts[1]), let index = Int(parts[3])
             else { return nil }
-            return Entry(path: "\(layout.stateFolder)/\(name)", number: number, role: NodeRole(parts[2], index: index))
+            return Entry(
+                path: "\(layout.stateFolder)/\(name)",
+                name: NodeName(number),
+                role: NodeRole(parts[2], index: index)
+            )
         }
     }
 }

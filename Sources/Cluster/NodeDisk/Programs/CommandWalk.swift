@@ -49,7 +49,7 @@ struct CommandWalk {
     }
 
     /// Whether the node runs in its template's folder, as the user's own node-1 does.
-    var isOriginal: Bool { node.number == 1 && node.template.isOriginal }
+    var isOriginal: Bool { node.name == .first && node.template.isOriginal }
     private var layout: Layout { facts.layout }
     private var directory: String { layout.directory }
 

@@ -46,7 +46,7 @@ final class FileFacts {
         self.loop = loop
     }
 
-    func beginScan(of node: String, in directory: String) {
+    func beginScan(of node: NodeName, in directory: String) {
         layout = Layout(directory: directory)
         nodeFolder = layout.nodePath(node)
         guard exchange(&turn, with: loop.now) != loop.now else { return }
@@ -148,7 +148,7 @@ final class FileFacts {
         while count < Self.maxTreeEntries, let folder = folders.popLast() {
             let names = ((try? Directory.list(folder)) ?? []).filter { !$0.hasPrefix(".") }
             count += names.count
-            for name in names where !NameHint.mayBeForeign(folder: name) && NodeName.number(ofName: name) == nil {
+            for name in names where !NameHint.mayBeForeign(folder: name) && NodeName(text: name) == nil {
                 let path = "\(folder)/\(name)"
                 // A name with an ending is taken for a file, which saves a call for each.
                 let isFolder = !name.contains(".") && (try? FileInfo(at: path))?.kind == .folder

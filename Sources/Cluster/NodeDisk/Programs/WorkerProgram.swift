@@ -56,7 +56,7 @@ private struct ProgramSearch: Hashable {
 
     init(_ node: NodeSettings, _ environment: [String: String]) {
         configured = node.program
-        template = node.workingDirectory == node.name ? node.template : nil
+        template = node.workingDirectory == node.name.text ? node.template : nil
         searchPath = WorkerProgram.searchPath(of: node, inheriting: environment)
     }
 

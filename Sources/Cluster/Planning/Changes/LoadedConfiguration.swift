@@ -23,7 +23,7 @@ package final class LoadedConfiguration {
     /// Returns the settings that this configuration gives a node. A node whose role is gone keeps the settings that it has.
     package func settings(after present: NodeSettings) -> NodeSettings {
         let role = present.role.map { NodeRole(renames[$0.name] ?? $0.name, index: $0.index) }
-        var settings = plan.node(present.number, as: role, isPrivate: present.isPrivateByRequest)
+        var settings = plan.node(present.name, as: role, isPrivate: present.isPrivateByRequest)
         guard plan.hasRole(of: settings) else { return present }
         settings.id = present.id
         return settings

@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Supervision
 
 /// Detects crash loops in nodes that pass their readiness check first. For example, gunicorn opens its port and only
 /// then fails to load the application. Such a node looks ready most of the time, but the mesh is not formed with it.
@@ -13,21 +14,21 @@ struct CrashLoops {
     private static let maxUptime: Duration = .seconds(60)
 
     /// When each running process started.
-    private var starts: [String: Instant] = [:]
-    private var crashes: [String: CrashLoop] = [:]
+    private var starts: [NodeName: Instant] = [:]
+    private var crashes: [NodeName: CrashLoop] = [:]
     /// The nodes that have been part of a formed mesh since the user started them.
-    private var proven: Set<String> = []
+    private var proven: Set<NodeName> = []
 
     /// The nodes that keep the mesh from being formed.
-    var current: [String: CrashLoop] { crashes.filter { $1.crashes > 1 || !proven.contains($0) } }
+    var current: [NodeName: CrashLoop] { crashes.filter { $1.crashes > 1 || !proven.contains($0) } }
     var hasNewcomers: Bool { starts.keys.contains { !proven.contains($0) } }
     /// When the next loop ends, unless its node crashes again.
     var deadline: Instant? { crashes.keys.compactMap(end).min() }
 
-    mutating func launched(_ node: String, at now: Instant) { starts[node] = now }
+    mutating func launched(_ node: NodeName, at now: Instant) { starts[node] = now }
 
     /// Records the exit of a process that nobody has asked to stop.
-    mutating func exited(_ node: String, _ status: ExitStatus, wasReady: Bool, at now: Instant) {
+    mutating func exited(_ node: NodeName, _ status: ExitStatus, wasReady: Bool, at now: Instant) {
         advance(to: now)
         guard let start = starts.removeValue(forKey: node), wasReady, status.isOwnDoing, now - start < Self.maxUptime
         else { return }
@@ -35,7 +36,7 @@ struct CrashLoops {
     }
 
     /// Forgets a node that was stopped or removed, or that has failed for good.
-    mutating func forget(_ node: String) {
+    mutating func forget(_ node: NodeName) {
         starts[node] = nil
         crashes[node] = nil
         proven.remove(node)
@@ -47,7 +48,7 @@ struct CrashLoops {
         for node in crashes.keys where end(ofLoopOf: node) ?? .distantFuture <= now { crashes[node] = nil }
     }
 
-    private func end(ofLoopOf node: String) -> Instant? {
+    private func end(ofLoopOf node: NodeName) -> Instant? {
         guard let start = starts[node], let loop = crashes[node] else { return nil }
         return start + loop.uptime * 2 + Self.margin
     }

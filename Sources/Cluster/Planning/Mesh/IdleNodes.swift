@@ -12,9 +12,9 @@ struct IdleNodes {
     /// When to call ``advance(_:to:isComplete:hasFaults:required:)`` although nothing has changed.
     private(set) var deadline: Instant?
     /// The nodes that have stayed apart while all nodes were ready. A later restart does not wait for them again.
-    private var lasting: Set<String> = []
+    private var lasting: Set<NodeName> = []
     /// The nodes that are excused until another one gets ready, or a fault begins.
-    private var excused: Set<String> = []
+    private var excused: Set<NodeName> = []
     private var readyCount = 0
     /// The most links since then. Links that come and go must not put the deadline off for ever.
     private var mostLinks = 0
@@ -28,13 +28,13 @@ struct IdleNodes {
     }
 
     /// A worker without a health check counts as ready even in a crash loop. So it has to link, or else stay up for longer.
-    mutating func crashed(_ name: String) {
+    mutating func crashed(_ name: NodeName) {
         lasting.remove(name)
         excused.remove(name)
         (deadline, hasHadCrash) = (nil, true)
     }
 
-    mutating func forget(_ name: String) { lasting.remove(name) }
+    mutating func forget(_ name: NodeName) { lasting.remove(name) }
 
     /// - Parameters:
     ///   - isComplete: whether all members are ready.
@@ -44,7 +44,7 @@ struct IdleNodes {
         to now: Instant,
         isComplete: Bool,
         hasFaults: Bool,
-        required: Set<String> = []
+        required: Set<NodeName> = []
     ) {
         if exchange(&readyCount, with: formation.readyCount) != formation.readyCount {
             (deadline, mostLinks, hasHadFaults) = (nil, 0, false)

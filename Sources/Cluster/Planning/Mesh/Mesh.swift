@@ -54,7 +54,7 @@ package struct Mesh {
     private var hasBuiltInRole: Bool
     private var clients = MeshClients()
     /// The members that run programs of the user's.
-    private var programs: Set<String> = []
+    private var programs: Set<NodeName> = []
     /// Built-in nodes link as their topology says, so there is nothing to find out about a mesh of only those.
     private var expected: MeshPolicy.Links { planned == .auto && hasBuiltInRole && programs.isEmpty ? .full : planned }
     /// Whether the daemon finds the links. Otherwise the nodes report them.
@@ -70,9 +70,9 @@ package struct Mesh {
     /// Whether a removed node's transactions are still on their way to another node.
     package var hasHandovers = false
     package private(set) var lastPools = LastPools()
-    private var reaches: [String: NodeReach] = [:]
+    private var reaches: [NodeName: NodeReach] = [:]
     private var hasHadJob = false
-    private var meantToRun: Set<String> = []
+    private var meantToRun: Set<NodeName> = []
     /// How many expected links the faults cut. The count visits every pair of nodes, so it is kept until a change.
     private var linksCut: Int?
     private var seen = (links: 0, ready: 0)
@@ -80,7 +80,7 @@ package struct Mesh {
     private var linkedCompletely = 0
     private var settleAt: Instant?
     private var quietAt: Instant?
-    private var settings: [String: NodeSettings] = [:]
+    private var settings: [NodeName: NodeSettings] = [:]
     private var splits = MeshSplits()
     private var loops = CrashLoops()
     /// The links that an exit or a fault has ended, and that have not come back. Only a mesh with idle nodes needs them.
@@ -145,16 +145,16 @@ package struct Mesh {
 
     package var hasClients: Bool { !clients.isEmpty }
 
-    package func isClient(_ name: String) -> Bool { clients.contains(name) }
+    package func isClient(_ name: NodeName) -> Bool { clients.contains(name) }
 
     /// Records that a node takes part in the gossip. If it was a client, its whole role becomes a part of the mesh.
-    package mutating func admit(_ name: String) {
+    package mutating func admit(_ name: NodeName) {
         for node in clients.admitRole(of: name) { add(node) }
     }
 
     /// The formation has the clients too, so that their links are known if they become members. It counts only ready
     /// nodes, so a client is never ready there.
-    private mutating func setReadiness(of name: String, to isReady: Bool) {
+    private mutating func setReadiness(of name: NodeName, to isReady: Bool) {
         linksCut = nil
         clients.update(name, isReady: isReady)
         formation.readinessChanged(name, isReady: isReady && !isClient(name))
@@ -163,7 +163,7 @@ package struct Mesh {
 
     private var readyCount: Int { formation.readyCount + clients.readyCount }
 
-    package mutating func remove(_ name: String) {
+    package mutating func remove(_ name: NodeName) {
         update(name, state: .stopped)
         reaches[name] = nil
         settings[name] = nil
@@ -176,9 +176,9 @@ package struct Mesh {
     }
 
     /// Forgets the pool of a removed node, whose transactions have gone to another node or into a file.
-    package mutating func forgetPool(of name: String) { lastPools.remove(name) }
+    package mutating func forgetPool(of name: NodeName) { lastPools.remove(name) }
 
-    package mutating func update(_ name: String, state: NodeState) {
+    package mutating func update(_ name: NodeName, state: NodeState) {
         if state.isMeantToRun { meantToRun.insert(name) } else { meantToRun.remove(name) }
         if [.stopping, .stopped, .failed].contains(state) { loops.forget(name) }
         if state != .ready, reaches[name] != nil, !isClient(name) { isDisturbed = true }
@@ -209,22 +209,22 @@ package struct Mesh {
     package mutating func forgetSplits() { splits = MeshSplits() }
 
     /// - Parameter pool: nil if the pool of the node is unknown.
-    package mutating func poolReported(by name: String, _ pool: PoolReport?) {
+    package mutating func poolReported(by name: NodeName, _ pool: PoolReport?) {
         formation.poolReported(by: name, pool)
         guard let pool, !isClient(name) else { return }
         lastPools.reported(by: name, pool, isAgreed: formation.readyCount > 1 && !formation.hasDifferentPools)
     }
 
-    package mutating func launched(_ name: String, at now: Instant) {
+    package mutating func launched(_ name: NodeName, at now: Instant) {
         if reaches[name] != nil { loops.launched(name, at: now) }
     }
 
     /// - Parameter onDemandPeers: the nodes with which it connected for single requests. These have nothing to dial again.
     package mutating func processEnded(
-        of name: String,
+        of name: NodeName,
         _ status: ExitStatus,
         by cause: ExitCause,
-        onDemandPeers: Set<String>,
+        onDemandPeers: Set<NodeName>,
         at now: Instant
     ) {
         if let node = settings[name] {
@@ -252,7 +252,7 @@ package struct Mesh {
         }
     }
 
-    package mutating func observed(from: String, to: String, isOpen: Bool, at now: Instant) {
+    package mutating func observed(from: NodeName, to: NodeName, isOpen: Bool, at now: Instant) {
         hasHadLinks = true
         if isOpen {
             lostLinks.remove(NodePair(from, to))
@@ -265,7 +265,7 @@ package struct Mesh {
     }
 
     /// Replaces the links of these nodes.
-    package mutating func observed(_ links: [String: Set<String>]) {
+    package mutating func observed(_ links: [NodeName: Set<NodeName>]) {
         hasHadLinks = hasHadLinks || links.values.contains { !$0.isEmpty }
         lostLinks = lostLinks.filter { links[$0.first]?.contains($0.second) != true }
         for (node, peers) in links { formation.peersReported(by: node, peers) }
@@ -274,7 +274,7 @@ package struct Mesh {
     /// What the status says about the crashes and splits that keep the mesh from being formed.
     package var notes: [Sentence] {
         let current = loops.current
-        let looping = Dictionary(grouping: current.keys.sorted(by: NodePair.isBefore)) { current[$0]?.text ?? "" }
+        let looping = Dictionary(grouping: current.keys.sorted()) { current[$0]?.text ?? "" }
         let separated = faults.isEmpty && expected != .none ? splits.note : nil
         let notes: [Sentence] = looping.map { "\(nodes: $1) \($0), and may crash again" }
         return notes.sorted(on: \.plain) + [separated].compactMap(\.self)

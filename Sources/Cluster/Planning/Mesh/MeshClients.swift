@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import Supervision
 
 /// Knows which nodes are clients of a mesh of built-in nodes, such as a web server or an indexer.
 ///
@@ -10,8 +11,8 @@ struct MeshClients {
     /// because a naive peer never gets the transactions that were sent before it joined.
     private static let timeToJoin: Duration = .milliseconds(200)
 
-    private var clients: [String: NodeSettings] = [:]
-    private var ready: Set<String> = []
+    private var clients: [NodeName: NodeSettings] = [:]
+    private var ready: Set<NodeName> = []
     private var joinedRoles: Set<String> = []
     /// The roles that have had a ready node.
     private var triedRoles: Set<String> = []
@@ -24,8 +25,8 @@ struct MeshClients {
     /// Whether a client may be about to turn out to be a member.
     var isUndecided: Bool { !clients.isEmpty && (hasNewRole || deadline != nil) }
 
-    func contains(_ name: String) -> Bool { clients[name] != nil }
-    func isReady(_ name: String) -> Bool { ready.contains(name) }
+    func contains(_ name: NodeName) -> Bool { clients[name] != nil }
+    func isReady(_ name: NodeName) -> Bool { ready.contains(name) }
 
     /// Adds a node if it is a client, and otherwise forgets it.
     mutating func add(_ node: NodeSettings) {
@@ -35,12 +36,12 @@ struct MeshClients {
         clients[node.name] = node
     }
 
-    mutating func remove(_ name: String) {
+    mutating func remove(_ name: NodeName) {
         clients[name] = nil
         ready.remove(name)
     }
 
-    mutating func update(_ name: String, isReady: Bool) {
+    mutating func update(_ name: NodeName, isReady: Bool) {
         guard isReady, let role = clients[name]?.role else {
             ready.remove(name)
             return
@@ -50,7 +51,7 @@ struct MeshClients {
     }
 
     /// Makes the role of a client a role of members, and returns its nodes. The caller has to add them again.
-    mutating func admitRole(of name: String) -> [NodeSettings] {
+    mutating func admitRole(of name: NodeName) -> [NodeSettings] {
         guard let role = clients[name]?.role?.name else { return [] }
         joinedRoles.insert(role)
         return clients.values.filter { $0.role?.name == role }

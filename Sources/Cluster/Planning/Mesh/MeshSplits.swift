@@ -9,9 +9,9 @@ import Supervision
 /// talks to both of them is no peer, because it does not pass their messages on.
 struct MeshSplits {
     enum Cause {
-        case crash(of: String)
-        case kill(of: String)
-        case stop(of: String)
+        case crash(of: NodeName)
+        case kill(of: NodeName)
+        case stop(of: NodeName)
         case fault
     }
 
@@ -21,9 +21,9 @@ struct MeshSplits {
         let roles: Set<String?>
         /// False for a client and its server, because many clients reconnect only at their next request.
         let isOfPeers: Bool
-        var nodes: Set<String>
+        var nodes: Set<NodeName>
         /// The ready nodes in groups that are not connected with each other, the largest first.
-        var parts: [[String]] = []
+        var parts: [[NodeName]] = []
     }
 
     /// The links that have just closed, perhaps because a process is exiting.
@@ -36,7 +36,7 @@ struct MeshSplits {
     private var openSplitsOfPeers: [Split] { splits.filter { $0.isOfPeers && $0.parts.count > 1 } }
 
     /// The nodes without which the mesh is not formed.
-    var requiredNodes: Set<String> { Set(openSplitsOfPeers.flatMap(\.nodes)) }
+    var requiredNodes: Set<NodeName> { Set(openSplitsOfPeers.flatMap(\.nodes)) }
 
     /// The least number of links that it takes to connect the peers again.
     var missingLinks: Int { openSplitsOfPeers.map { $0.parts.count - 1 }.max() ?? 0 }
@@ -44,7 +44,7 @@ struct MeshSplits {
     mutating func linkClosed(_ pair: NodePair, at now: Instant) { closed[pair] = now }
 
     /// Returns the nodes whose link with this one has just closed, and forgets the links that closed earlier.
-    mutating func recentPeers(of node: String, at now: Instant) -> [String] {
+    mutating func recentPeers(of node: NodeName, at now: Instant) -> [NodeName] {
         closed = closed.filter { now - $1 < Mesh.exitDelay }
         return closed.keys.filter { $0.first == node || $0.second == node }.map {
             $0.first == node ? $0.second : $0.first
@@ -54,7 +54,7 @@ struct MeshSplits {
     /// Expects two nodes to be connected again.
     mutating func linkLost(between one: NodeSettings, _ other: NodeSettings, to cause: Cause) {
         let roles: Set<String?> = [one.role?.name, other.role?.name]
-        var nodes: Set<String> = [one.name, other.name]
+        var nodes: Set<NodeName> = [one.name, other.name]
         let isAdjacent = { (split: Split) in
             split.roles == roles && (split.nodes.contains(one.name) || split.nodes.contains(other.name))
         }
@@ -64,7 +64,7 @@ struct MeshSplits {
     }
 
     /// Forgets a removed node. The nodes of another role may have had no reason to be connected except through it.
-    mutating func forget(_ node: String) {
+    mutating func forget(_ node: NodeName) {
         splits.removeAll { $0.nodes.contains(node) && $0.roles.count > 1 }
         for index in splits.indices { splits[index].nodes.remove(node) }
     }
@@ -74,7 +74,7 @@ struct MeshSplits {
     /// - Parameter onDemandLinks: the links that exist only for single requests.
     mutating func advance(
         _ formation: ClusterFormation,
-        _ settings: [String: NodeSettings],
+        _ settings: [NodeName: NodeSettings],
         faults: Faults,
         onDemandLinks: Set<NodePair>
     ) {
@@ -93,7 +93,7 @@ struct MeshSplits {
     /// A sentence for the status about the latest split; nil if no nodes are apart.
     var note: Sentence? {
         guard let split = openSplitsOfPeers.last ?? splits.last(where: { $0.parts.count > 1 }) else { return nil }
-        let apart = split.parts.dropFirst().joined().sorted(by: NodePair.isBefore)
+        let apart = split.parts.dropFirst().joined().sorted()
         return "the mesh is split. After \(split.cause.text), \(nodes: apart) did not reconnect to the other nodes"
     }
 }

@@ -1,4 +1,5 @@
 import ClusterConfig
+import Supervision
 
 // Every request that stops or starts nodes is planned as a list of steps, which follow the order of `after`.
 //
@@ -15,18 +16,18 @@ package struct NodeStep: Equatable {
         package var startsProcess: Bool { self == .start || self == .restart }
     }
 
-    package let node: Int
+    package let node: NodeName
     package var action: Action
     /// The nodes that depend on this one. Its stop signal waits while any of them is stopping or about to stop, because
     /// they may still save data to it.
-    package var awaitedExits: Set<Int> = []
+    package var awaitedExits: Set<NodeName> = []
     /// The nodes that this one depends on. Its stop signal also waits while any of them is restarting, because it may
     /// need to save data to them.
-    var awaitedReturns: Set<Int> = []
+    var awaitedReturns: Set<NodeName> = []
     /// Its next process starts when these nodes are ready.
-    var awaitedStarts: Set<Int> = []
+    var awaitedStarts: Set<NodeName> = []
     /// Its stop signal waits while any of these jobs runs: the node itself, or a job that works on it.
-    package var awaitedJobs: Set<Int> = []
+    package var awaitedJobs: Set<NodeName> = []
 }
 
 package enum StopPurpose {
@@ -61,7 +62,7 @@ extension NodeStep {
             self.isReturning = isReturning
         }
 
-        var number: Int { next.number }
+        var name: NodeName { next.name }
 
         /// Returns whether later roles have to wait for this node: it gets a new process, or it is a job at work.
         fileprivate func isNotReadyYet(after action: Action?) -> Bool {
@@ -71,8 +72,8 @@ extension NodeStep {
     }
 
     /// Returns the steps of a request that names its nodes. A single node waits for no other.
-    package static func plan(named requested: [Int: Action], among nodes: [Subject]) -> [NodeStep] {
-        plan(requested, among: requested.count == 1 ? nodes.filter { requested[$0.number] != nil } : nodes)
+    package static func plan(named requested: [NodeName: Action], among nodes: [Subject]) -> [NodeStep] {
+        plan(requested, among: requested.count == 1 ? nodes.filter { requested[$0.name] != nil } : nodes)
     }
 
     /// Returns the steps of a request, with the earlier roles first. Nodes stop before the roles that they come after, and
@@ -82,26 +83,26 @@ extension NodeStep {
     ///   - nodes: those with an action, and any others that are to be considered. A store then also waits for an app that
     ///     an earlier request is still stopping.
     ///   - sparingJobs: whether running jobs finish first. Only a request that names its nodes cuts one short.
-    static func plan(_ requested: [Int: Action], among nodes: [Subject], sparingJobs: Bool = false) -> [NodeStep] {
-        let jobs = Set(nodes.filter { $0.present.isJob && $0.activity != .idle }.map(\.number))
+    static func plan(_ requested: [NodeName: Action], among nodes: [Subject], sparingJobs: Bool = false) -> [NodeStep] {
+        let jobs = Set(nodes.filter { $0.present.isJob && $0.activity != .idle }.map(\.name))
         var actions = requested
-        var users: [String: Set<Int>] = [:]
-        var members: [String: Set<Int>] = [:]
-        var startingMembers: [String: Set<Int>] = [:]
+        var users: [String: Set<NodeName>] = [:]
+        var members: [String: Set<NodeName>] = [:]
+        var startingMembers: [String: Set<NodeName>] = [:]
         for node in nodes {
-            if node.activity == .restarting, actions[node.number] == nil { actions[node.number] = .start }
+            if node.activity == .restarting, actions[node.name] == nil { actions[node.name] = .start }
             for role in node.present.prerequisites where node.activity != .idle {
-                users[role, default: []].insert(node.number)
+                users[role, default: []].insert(node.name)
             }
             guard let role = node.next.role?.name else { continue }
-            members[role, default: []].insert(node.number)
-            if node.isNotReadyYet(after: actions[node.number]) {
-                startingMembers[role, default: []].insert(node.number)
+            members[role, default: []].insert(node.name)
+            if node.isNotReadyYet(after: actions[node.name]) {
+                startingMembers[role, default: []].insert(node.name)
             }
         }
         return nodes.sorted(on: \.next.prerequisites.count).compactMap { node in
-            guard let action = actions[node.number] else { return nil }
-            var step = NodeStep(node: node.number, action: action)
+            guard let action = actions[node.name] else { return nil }
+            var step = NodeStep(node: node.name, action: action)
             if node.activity == .running, action == .start { return step }
             // A store in the middle of a restart has to come back for its users, so its stop waits too.
             let isStoppedOnItsWayBack = node.isReturning && !action.startsProcess
@@ -111,7 +112,7 @@ extension NodeStep {
                 step.awaitedExits = users[role] ?? []
             }
             if sparingJobs, action == .restart {
-                step.awaitedJobs = jobs.intersection(step.awaitedExits + [node.number])
+                step.awaitedJobs = jobs.intersection(step.awaitedExits + [node.name])
             }
             for earlier in node.present.prerequisites where node.activity == .running {
                 step.awaitedReturns.formUnion(members[earlier] ?? [])
@@ -119,7 +120,7 @@ extension NodeStep {
             for role in node.next.prerequisites where action.startsProcess {
                 step.awaitedStarts.formUnion(startingMembers[role] ?? [])
             }
-            return requested[node.number] == nil && step.awaitedStarts.isEmpty ? nil : step
+            return requested[node.name] == nil && step.awaitedStarts.isEmpty ? nil : step
         }
     }
 }

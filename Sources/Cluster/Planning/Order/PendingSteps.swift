@@ -1,19 +1,21 @@
+import Supervision
+
 /// Holds the steps that are not due yet, and what the nodes' next processes wait for. Nodes are named by their numbers.
 package struct PendingSteps {
-    private var steps: [Int: NodeStep] = [:]
+    private var steps: [NodeName: NodeStep] = [:]
     /// The keys of `steps`, in the order in which they were planned.
-    private var order: [Int] = []
-    private var awaitedStarts: [Int: Set<Int>] = [:]
+    private var order: [NodeName] = []
+    private var awaitedStarts: [NodeName: Set<NodeName>] = [:]
 
     package init() {}
 
     package var hasSteps: Bool { !steps.isEmpty }
 
     /// Returns the action that a node is waiting for; nil if there is none.
-    package func action(for node: Int) -> NodeStep.Action? { steps[node]?.action }
+    package func action(for node: NodeName) -> NodeStep.Action? { steps[node]?.action }
 
     /// Returns the nodes that have to be ready before a node gets its next process.
-    package func starts(awaitedBy node: Int) -> Set<Int> { awaitedStarts[node] ?? [] }
+    package func starts(awaitedBy node: NodeName) -> Set<NodeName> { awaitedStarts[node] ?? [] }
 
     /// Adds the steps of a request. If a node is still waiting to be stopped, it goes on waiting, and the latest request
     /// decides what follows. Only a removal is final.
@@ -40,7 +42,9 @@ package struct PendingSteps {
     ///   - ending: the nodes that have been told to stop, and still have processes.
     ///   - returning: the nodes that have just been restarted, and are not ready yet.
     ///   - jobs: the jobs that are running.
-    package mutating func takeDueSteps(ending: Set<Int>, returning: Set<Int> = [], jobs: Set<Int> = []) -> [NodeStep] {
+    package mutating func takeDueSteps(ending: Set<NodeName>, returning: Set<NodeName> = [], jobs: Set<NodeName> = [])
+        -> [NodeStep]
+    {
         let waiting = order.compactMap { steps[$0] }
         var due = waiting.filter { step in
             step.awaitedReturns.isDisjoint(with: returning) && step.awaitedJobs.isDisjoint(with: jobs)
@@ -57,10 +61,10 @@ package struct PendingSteps {
     }
 
     /// Notes that a node has got its process. A restart after a crash then waits for nobody.
-    package mutating func launched(_ node: Int) { awaitedStarts[node] = nil }
+    package mutating func launched(_ node: NodeName) { awaitedStarts[node] = nil }
 
     /// Drops a removed node, whose number may go to another.
-    package mutating func forget(_ node: Int) {
+    package mutating func forget(_ node: NodeName) {
         steps[node] = nil
         order.removeAll { $0 == node }
         awaitedStarts[node] = nil

@@ -35,22 +35,22 @@ package struct ChangePlanner {
         }
         plan = ChangePlan(new: facts.new)
         guard request.additions?.roles.isEmpty == false else { return }
-        plan.newStopped = Set(facts.new.settings.filter { !request.covers($0, in: facts.cluster) }.map(\.number))
+        plan.newStopped = Set(facts.new.settings.filter { !request.covers($0, in: facts.cluster) }.map(\.name))
     }
 
     private var isUpdate: Bool { request.changes == .all }
 
-    private var coveredNewNodes: [NodeSettings] { facts.new.settings.filter { !plan.newStopped.contains($0.number) } }
+    private var coveredNewNodes: [NodeSettings] { facts.new.settings.filter { !plan.newStopped.contains($0.name) } }
 
     /// Returns the changes of a node that count as a reason for a new process.
     private func changes(of node: ExistingNode) -> [Change] {
-        isUpdate && node.isChangeable ? facts.diffs[node.number]?.changes ?? [] : []
+        isUpdate && node.isChangeable ? facts.diffs[node.name]?.changes ?? [] : []
     }
 
     /// Refuses an update if a program is gone, as in the middle of a clean build. The old processes are better than none.
     private func requirePrograms() throws(APIError) {
-        let lacking = covered.filter { $0.isChangeable && facts.diffs[$0.number]?.program.missing.isEmpty == false }
-        guard isUpdate, let first = lacking.first, let diff = facts.diffs[first.number] else { return }
+        let lacking = covered.filter { $0.isChangeable && facts.diffs[$0.name]?.program.missing.isEmpty == false }
+        guard isUpdate, let first = lacking.first, let diff = facts.diffs[first.name] else { return }
         let problem =
             "nothing was restarted, because a node's command refers to \(diff.program.missing[0]), "
             + "which does not exist"
@@ -78,30 +78,30 @@ package struct ChangePlanner {
 
     private mutating func chooseNamedNodes() {
         plan.actions = request.named
-        for node in facts.nodes where request.named[node.number] != nil && request.mayStart(node, in: facts.cluster) {
-            if node.isJob { plan.jobs[node.number] = .requested }
+        for node in facts.nodes where request.named[node.name] != nil && request.mayStart(node, in: facts.cluster) {
+            if node.isJob { plan.jobs[node.name] = .requested }
             noteReplacement(of: node)
         }
     }
 
     private mutating func chooseServers() {
-        for node in coveredNewNodes where !node.isJob { plan.actions[node.number] = .start }
-        for node in covered where !node.isJob && request.named[node.number] == nil {
+        for node in coveredNewNodes where !node.isJob { plan.actions[node.name] = .start }
+        for node in covered where !node.isJob && request.named[node.name] == nil {
             let isOutOfDate = !changes(of: node).isEmpty
             switch node.state {
             case .starting, .ready, .unready:
                 // A node that has not spawned yet will start with the new settings anyway.
                 guard isOutOfDate, node.activity != .idle else { continue }
-                plan.actions[node.number] = .restart
+                plan.actions[node.name] = .restart
                 noteReplacement(of: node)
             case .stopping:
-                if request.startsStoppedNodes { plan.actions[node.number] = .start }
+                if request.startsStoppedNodes { plan.actions[node.name] = .start }
                 if isOutOfDate { needs.vacated.formUnion(node.earlier.listeningPorts) }
             case .created, .stopped, .failed, .backoff:
                 // A save gives a crashed node another chance, but leaves a node alone that the user has stopped.
                 let wasStoppedByUser = node.state == .stopped && !node.hasFinished
                 guard request.startsStoppedNodes || isOutOfDate && !wasStoppedByUser else { continue }
-                plan.actions[node.number] = .start
+                plan.actions[node.name] = .start
                 needs.idle.append(node.settings)
             case .paused: continue
             }
@@ -117,23 +117,23 @@ package struct ChangePlanner {
         guard facts.cluster.roles.contains(where: \.isJob) else { return }
         let rules = JobRules(request, facts)
         for job in coveredNewNodes where job.isJob {
-            note(rules.decision(onNew: job), on: job.number)
-            if plan.jobs[job.number] != nil { plan.actions[job.number] = .start }
+            note(rules.decision(onNew: job), on: job.name)
+            if plan.jobs[job.name] != nil { plan.actions[job.name] = .start }
         }
         // The later jobs come first, because a job with `job: always` runs if one of them does.
-        let jobs = covered.filter { $0.isJob && request.named[$0.number] == nil }
+        let jobs = covered.filter { $0.isJob && request.named[$0.name] == nil }
         for job in jobs.sorted(on: { -$0.settings.prerequisites.count }) {
             let changes = changes(of: job)
-            let starting = facts.new.all.filter { plan.actions[$0.number] != nil }
-            note(rules.decision(on: job, with: changes, starting: starting), on: job.number)
+            let starting = facts.new.all.filter { plan.actions[$0.name] != nil }
+            note(rules.decision(on: job, with: changes, starting: starting), on: job.name)
             // The process of a role that was a server until now has to stop. The `StartGate` then skips the job.
             let wasServer = job.activity == .running && changes.contains(.setting(.job))
-            guard plan.jobs[job.number] != nil || wasServer else { continue }
-            plan.actions[job.number] = job.activity == .running ? .restart : .start
+            guard plan.jobs[job.name] != nil || wasServer else { continue }
+            plan.actions[job.name] = job.activity == .running ? .restart : .start
         }
     }
 
-    private mutating func note(_ decision: JobRules.Decision, on job: Int) {
+    private mutating func note(_ decision: JobRules.Decision, on job: NodeName) {
         switch decision {
         case .run(let reason): plan.jobs[job] = reason
         case .holdBack(let obstacle): plan.heldJobs[job] = obstacle
@@ -145,7 +145,7 @@ package struct ChangePlanner {
         let existing = facts.nodes.map {
             NodeStep.Subject(present: $0.earlier, next: $0.settings, activity: $0.activity, isReturning: $0.isReturning)
         }
-        let new = facts.new.settings.filter { plan.actions[$0.number] != nil }
+        let new = facts.new.settings.filter { plan.actions[$0.name] != nil }
         let all = existing + new.map { NodeStep.Subject(present: $0, next: $0, activity: .idle) }
         plan.steps =
             request.named.isEmpty
@@ -157,8 +157,8 @@ package struct ChangePlanner {
 
     private mutating func chooseUpdates() {
         let updated: [(node: ExistingNode, diff: NodeDiff)] = facts.nodes.compactMap { node in
-            guard let diff = facts.diffs[node.number] else { return nil }
-            let starts = plan.actions[node.number] != nil && request.mayStart(node, in: facts.cluster)
+            guard let diff = facts.diffs[node.name] else { return nil }
+            let starts = plan.actions[node.name] != nil && request.mayStart(node, in: facts.cluster)
             // Update stopped nodes too, so that they are up to date when they start later.
             let isBehind = node.isChangeable && diff.isOutOfDate && !node.isDone
             let hasLostRole = node.isChangeable && !facts.cluster.hasRole(of: node.settings)
@@ -191,16 +191,16 @@ package struct ChangePlanner {
             isUpdate || facts.nodes.allSatisfy(\.isChangeable)
             || facts.cluster.settings(differingFrom: facts.applied).isEmpty
         // An update that has found nothing to do must not give later nodes the variables of its shell.
-        let startsNone = facts.new.nodes.isEmpty && plan.updates.allSatisfy { plan.actions[$0.number] == nil }
+        let startsNone = facts.new.nodes.isEmpty && plan.updates.allSatisfy { plan.actions[$0.name] == nil }
         let isIdleUpdate = isUpdate && startsNone && facts.cluster == facts.applied
         plan.appliesClusterFile = mayApply && !isIdleUpdate
 
-        let updated = Set(plan.updates.map(\.number))
-        for node in facts.nodes where !updated.contains(node.number) && (node.isChangeable || isUpdate) {
+        let updated = Set(plan.updates.map(\.name))
+        for node in facts.nodes where !updated.contains(node.name) && (node.isChangeable || isUpdate) {
             // A finished job has no process that a new setting could disturb, so it always follows cluster.yaml.
-            guard let diff = facts.diffs[node.number], !diff.isOutOfDate, mayApply || node.isJob else { continue }
+            guard let diff = facts.diffs[node.name], !diff.isOutOfDate, mayApply || node.isJob else { continue }
             plan.liveUpdates.append(diff)
-            if isUpdate, !diff.folder.spared.isEmpty { plan.sparedFiles[node.number] = diff.folder.spared }
+            if isUpdate, !diff.folder.spared.isEmpty { plan.sparedFiles[node.name] = diff.folder.spared }
         }
     }
 
@@ -208,7 +208,7 @@ package struct ChangePlanner {
         needs.all = facts.new.all
         needs.hasNewNodes = !facts.new.nodes.isEmpty
         let existing = request.changes == .none ? [] : covered.map(\.settings)
-        needs.programs = (existing + coveredNewNodes).sorted(on: \.number)
+        needs.programs = (existing + coveredNewNodes).sorted(on: \.name)
         needs.withNewPorts = coveredNewNodes + needs.withNewPorts
         // A node may take the port that the page leaves.
         if plan.appliesClusterFile, let port = facts.applied.pagePort, port != facts.cluster.pagePort {

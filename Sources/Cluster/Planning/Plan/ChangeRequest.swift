@@ -1,5 +1,6 @@
 import ClusterConfig
 import ControlAPI
+import Supervision
 
 // Every command that starts nodes takes the same four steps. The commands differ only in the first.
 //
@@ -23,7 +24,7 @@ package struct ChangeRequest {
     enum Scope {
         case cluster
         /// The listed nodes and roles, plus all dependencies of the roles in `leadingTo`.
-        case part(nodes: Set<Int> = [], roles: Set<String> = [], leadingTo: Set<String> = [])
+        case part(nodes: Set<NodeName> = [], roles: Set<String> = [], leadingTo: Set<String> = [])
     }
 
     var scope = Scope.cluster
@@ -31,7 +32,7 @@ package struct ChangeRequest {
     /// Whether all stopped nodes in the scope start. If false, a crashed node starts only when it is out of date.
     var startsStoppedNodes = true
     /// The nodes that the user has named, and whether each starts or restarts. A named job runs, whatever its kind.
-    package var named: [Int: NodeStep.Action] = [:]
+    package var named: [NodeName: NodeStep.Action] = [:]
     /// The nodes to create; nil for none.
     package var additions: AddNodes?
     /// The variables of the user's shell; nil for those that the cluster has.
@@ -65,15 +66,15 @@ extension ChangeRequest {
     /// - Parameter withEarlierRoles: whether the roles that the nodes come after start too.
     package init(_ action: NodeStep.Action, _ nodes: [NodeSettings], updating: Bool, withEarlierRoles: Bool) {
         self.init(changes: updating ? .all : .none)
-        scope = withEarlierRoles ? Self.scope(of: nodes) : .part(nodes: Set(nodes.map(\.number)))
-        for node in nodes { named[node.number] = action }
+        scope = withEarlierRoles ? Self.scope(of: nodes) : .part(nodes: Set(nodes.map(\.name)))
+        for node in nodes { named[node.name] = action }
     }
 
     /// Returns a scope that contains the nodes and their dependencies.
     private static func scope(of nodes: [NodeSettings]) -> Scope {
         // An update may change `after`, so include both the current dependencies and the ones in cluster.yaml.
         let (earlier, own) = (Set(nodes.flatMap(\.prerequisites)), Set(nodes.compactMap(\.role?.name)))
-        return .part(nodes: Set(nodes.map(\.number)), roles: earlier, leadingTo: own)
+        return .part(nodes: Set(nodes.map(\.name)), roles: earlier, leadingTo: own)
     }
 
     package var needsClusterFile: Bool { changes != .none || additions != nil }
@@ -83,7 +84,7 @@ extension ChangeRequest {
 
     package func covers(_ node: NodeSettings, in cluster: ClusterPlan) -> Bool {
         guard case .part(let nodes, let roles, let later) = scope else { return true }
-        if nodes.contains(node.number) { return true }
+        if nodes.contains(node.name) { return true }
         guard let role = node.role?.name else { return false }
         return roles.contains(role) || later.contains { cluster.role(named: $0)?.prerequisites.contains(role) == true }
     }
@@ -97,7 +98,7 @@ extension ChangeRequest {
 
     /// Returns whether the request may give a node a new process.
     package func mayStart(_ node: ExistingNode, in cluster: ClusterPlan) -> Bool {
-        if let action = named[node.number] { return action == .restart || !node.hasProcess }
+        if let action = named[node.name] { return action == .restart || !node.hasProcess }
         guard covers(node.settings, in: cluster) else { return false }
         switch node.state {
         case .created, .stopped, .failed, .backoff, .stopping: return startsStoppedNodes || restartsOutOfDateNodes

@@ -4,7 +4,7 @@ import Supervision
 
 /// The input of the ``ChangePlanner``: a snapshot of the nodes, their folders and cluster.yaml.
 package struct ClusterFacts {
-    package typealias Seat = (number: Int, role: NodeRole?)
+    package typealias Seat = (name: NodeName, role: NodeRole?)
 
     /// The contents of cluster.yaml. Equals ``applied`` if the request does not apply that file.
     package var cluster: ClusterPlan
@@ -24,7 +24,7 @@ package struct ClusterFacts {
     package var new = NewNodes()
     /// The differences between each node and the current cluster.yaml, template and program, by node number. Contains
     /// only the nodes that the request may affect.
-    package var diffs: [Int: NodeDiff] = [:]
+    package var diffs: [NodeName: NodeDiff] = [:]
     /// The data that was found for each role with `job: once`.
     package var oldData: [String: OldData] = [:]
 
@@ -76,11 +76,10 @@ package struct ExistingNode {
         self.activity = activity
     }
 
-    package var number: Int { settings.number }
 }
 
 extension ExistingNode: AdvisedNode {
-    package var name: String { settings.name }
+    package var name: NodeName { settings.name }
     package var role: String? { settings.role?.name }
     package var isJob: Bool { settings.isJob }
     package var jobKind: JobKind? { settings.job }

@@ -1,4 +1,5 @@
 import ClusterConfig
+import Supervision
 
 /// The files and folders with a node's name that belong to no node of the cluster, by number.
 package struct FolderSurvey {
@@ -11,9 +12,9 @@ package struct FolderSurvey {
         case foreign(isUsers: Bool, obstacle: String? = nil)
     }
 
-    package var entries: [Int: Entry] = [:]
+    package var entries: [NodeName: Entry] = [:]
     /// The roles of the nodes whose folders were kept.
-    package var keptRoles: [Int: NodeRole] = [:]
+    package var keptRoles: [NodeName: NodeRole] = [:]
     /// How the user could run a foreign node-1.
     package var advice: String?
 

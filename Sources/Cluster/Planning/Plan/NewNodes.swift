@@ -18,7 +18,7 @@ package struct NewNodes {
     /// The existing nodes together with the new ones, by number.
     package var all: [NodeSettings] = []
     /// Numbers that are skipped because a foreign file or folder has the node's name.
-    package var skipped: [Int] = []
+    package var skipped: [NodeName] = []
     /// Whether this is the first `up` in the directory, or the first after `down --volumes`.
     package var createsCluster = false
 
@@ -45,15 +45,15 @@ extension ClusterFacts {
             // `add` always creates empty nodes, so it takes no kept folder back.
             let taken = Set(folders.entries.keys).subtracting(clones)
             seat(free(count, besides: seats, skipping: taken), in: role, among: &seats)
-            result.skipped = taken.filter { number in seats.contains { $0.number > number } }.sorted()
+            result.skipped = taken.filter { name in seats.contains { $0.name > name } }.sorted()
         } else {
-            seats = try missing(for: request.amount).sorted(on: \.number)
-            try checkWay(for: seats.map(\.number))
+            seats = try missing(for: request.amount).sorted(on: \.name)
+            try checkWay(for: seats.map(\.name))
         }
-        let new = seats.map(\.number)
+        let new = seats.map(\.name)
         try checkRange(of: new)
         result.nodes = seats.map { (cluster.node($0, as: $1, isPrivate: !request.isPublic), folder(of: $0)) }
-        result.all = (result.all + result.settings).sorted(on: \.number)
+        result.all = (result.all + result.settings).sorted(on: \.name)
         if let clash = result.all.lazy.compactMap({ [all = result.all] in cluster.portClash(of: $0, among: all) }).first
             ?? cluster.publishingClash(among: result.all)?.message
         {
@@ -65,7 +65,7 @@ extension ClusterFacts {
         return result
     }
 
-    private var clones: Set<Int> { numbers(of: .clone) }
+    private var clones: Set<NodeName> { names(of: .clone) }
 
     private var growingRole: RolePlan? { cluster.growingRole(among: nodes.map(\.settings.role?.name)) }
 
@@ -117,14 +117,14 @@ extension ClusterFacts {
         } else {
             let own = clones.union(nodes.isEmpty ? [cluster.original].compactMap(\.self) : [])
             for (role, total) in zip(cluster.allRoles, totals) where total != nil && !(role.isJob && total == 0) {
-                let again = own.union(deleted.filter { $0.role?.name == role.name }.map(\.number))
-                seat(again.subtracting(nodes.map(\.settings.number)).sorted(), in: role, among: &seats)
+                let again = own.union(deleted.filter { $0.role?.name == role.name }.map(\.name))
+                seat(again.subtracting(nodes.map(\.name)).sorted(), in: role, among: &seats)
             }
         }
         for case let (role, total?) in zip(cluster.allRoles, totals) {
             let count = max(0, total - (present + seats).count { $0.role?.name == role.name })
             // A kept folder has the data of one role. Nodes of that role prefer it, and the others pass it over.
-            let kept = numbers(of: .kept)
+            let kept = names(of: .kept)
             let own = kept.filter { folders.keptRoles[$0]?.name == role.name }
             let taken = role.name == nil ? [] : Array(own.sorted().prefix(count))
             seat(taken, in: role, among: &seats)
@@ -133,33 +133,34 @@ extension ClusterFacts {
         return seats
     }
 
-    private var present: [Seat] { nodes.map { ($0.settings.number, $0.settings.role) } }
+    private var present: [Seat] { nodes.map { ($0.settings.name, $0.settings.role) } }
 
-    private func free(_ count: Int, besides seats: [Seat], skipping taken: Set<Int>) -> [Int] {
-        nextFreeNumbers(count: count, taken: taken.union((present + seats).map(\.number)))
+    private func free(_ count: Int, besides seats: [Seat], skipping taken: Set<NodeName>) -> [NodeName] {
+        let numbers = Set(taken.union((present + seats).map(\.name)).map(\.number))
+        return nextFreeNumbers(count: count, taken: numbers).map { NodeName($0) }
     }
 
     /// Adds nodes with these numbers to a role. Each gets the index that its folder has had, or else the lowest free one.
-    private func seat(_ numbers: [Int], in role: RolePlan, among seats: inout [Seat]) {
-        guard let name = role.name else { return seats += numbers.map { ($0, nil) } }
-        var used = Set((present + seats).compactMap { $0.role?.name == name ? $0.role?.index : nil })
-        let kept = folders.keptRoles.values.filter { $0.name == name }.map(\.index)
-        for number in numbers {
-            let earlier = folders.keptRoles[number] ?? deleted.first { $0.number == number }?.role
-            let own = earlier.flatMap { $0.name == name && !used.contains($0.index) ? $0.index : nil }
+    private func seat(_ names: [NodeName], in role: RolePlan, among seats: inout [Seat]) {
+        guard let roleName = role.name else { return seats += names.map { ($0, nil) } }
+        var used = Set((present + seats).compactMap { $0.role?.name == roleName ? $0.role?.index : nil })
+        let kept = folders.keptRoles.values.filter { $0.name == roleName }.map(\.index)
+        for name in names {
+            let earlier = folders.keptRoles[name] ?? deleted.first { $0.name == name }?.role
+            let own = earlier.flatMap { $0.name == roleName && !used.contains($0.index) ? $0.index : nil }
             let index = own ?? nextFreeNumbers(count: 1, taken: used.union(kept))[0]
             used.insert(index)
-            seats.append((number, NodeRole(name, index: index)))
+            seats.append((name, NodeRole(roleName, index: index)))
         }
     }
 
-    private func numbers(of kind: FolderSurvey.Entry) -> Set<Int> { Set(folders.entries.filter { $1 == kind }.keys) }
+    private func names(of kind: FolderSurvey.Entry) -> Set<NodeName> { Set(folders.entries.filter { $1 == kind }.keys) }
 
-    private func folder(of number: Int) -> NewNodes.Folder {
-        switch folders.entries[number] {
+    private func folder(of name: NodeName) -> NewNodes.Folder {
+        switch folders.entries[name] {
         case .kept: .kept
         case .clone: .madeByUser
-        case .foreign, nil: number == cluster.original ? .madeByUser : .fromTemplate
+        case .foreign, nil: name == cluster.original ? .madeByUser : .fromTemplate
         }
     }
 
@@ -180,11 +181,11 @@ extension ClusterFacts {
     }
 
     /// Refuses to create nodes whose names belong to foreign files or folders.
-    private func checkWay(for new: [Int]) throws(APIError) {
-        var taken: [(name: String, isUsers: Bool, obstacle: String?)] = []
-        for number in new {
-            guard case .foreign(let isUsers, let obstacle) = folders.entries[number] else { continue }
-            taken.append((NodeName.name(of: number), isUsers, obstacle))
+    private func checkWay(for new: [NodeName]) throws(APIError) {
+        var taken: [(name: NodeName, isUsers: Bool, obstacle: String?)] = []
+        for name in new {
+            guard case .foreign(let isUsers, let obstacle) = folders.entries[name] else { continue }
+            taken.append((name, isUsers, obstacle))
         }
         if taken.isEmpty { return }
         let (exist, them) = taken.count == 1 ? ("exists", "it") : ("exist", "them")
@@ -213,11 +214,11 @@ extension ClusterFacts {
         throw APIError(.conflict, Sentence(text))
     }
 
-    private func checkRange(of new: [Int]) throws(APIError) {
-        guard let last = new.last, last > cluster.nodeNumbers.upperBound else { return }
+    private func checkRange(of new: [NodeName]) throws(APIError) {
+        guard let last = new.last, last.number > cluster.nodeNumbers.upperBound else { return }
         throw APIError(
             .badRequest,
-            "node-\(last) is out of range: node numbers go up to \(cluster.nodeNumbers.upperBound) "
+            "\(last) is out of range: node numbers go up to \(cluster.nodeNumbers.upperBound) "
                 + "with base_port \(cluster.basePort); ask for fewer nodes, or change base_port"
         )
     }
@@ -225,7 +226,7 @@ extension ClusterFacts {
     /// Refuses private nodes that speak only HTTP. Over HTTP, each end of a link has to accept requests.
     private func checkPrivacy(of new: [NodeSettings]) throws(APIError) {
         guard let node = new.first(where: { !$0.usesWebSocket }) else { return }
-        let role = cluster.overrides[node.number]?.usesWebSocket == false ? nil : node.role
+        let role = cluster.overrides[node.name]?.usesWebSocket == false ? nil : node.role
         throw APIError(
             .configuration,
             "\(node.name) cannot be private, because it speaks only HTTP, so no node could answer it. "
@@ -239,10 +240,10 @@ extension ClusterFacts {
         guard all.count > 1, cluster.mesh.links != .none, cluster.carrier.hasConnections,
             !all.contains(where: \.place.canBeDialled)
         else { return }
-        let remedy = all.lazy.map { cluster.node($0.number, as: $0.role) }.first { !$0.place.canBeDialled }.map {
+        let remedy = all.lazy.map { cluster.node($0.name, as: $0.role) }.first { !$0.place.canBeDialled }.map {
             node in
             let keys = [node.isPublic ? nil : "`public: false`", node.place.nat.map { "`nat: \($0.rawValue)`" }]
-            let role = cluster.overrides[node.number]?.canBeDialled == false ? nil : node.role
+            let role = cluster.overrides[node.name]?.canBeDialled == false ? nil : node.role
             let section = role.map { "roles.\($0.name)" } ?? "overrides.\(node.name)"
             return "delete \(ReadableText.list(keys.compactMap(\.self))) from \(section) in \(configFile)"
         }

@@ -20,7 +20,7 @@ package struct ClusterFormation: Sendable {
     package private(set) var readyCount = 0
 
     private(set) var members: [Ordinal: Member] = [:]
-    private var ordinals: [String: Ordinal] = [:]
+    private var ordinals: [NodeName: Ordinal] = [:]
     private var readyPrivateCount = 0
     private var readyHTTPCount = 0
     private var readyWithoutPool = 0
@@ -66,7 +66,7 @@ package struct ClusterFormation: Sendable {
     /// Adds a node that is not ready. Ignores a known name.
     ///
     /// Add all nodes before any of them reports: reports about unknown nodes are ignored.
-    package mutating func nodeAdded(_ name: String, reach: NodeReach, isNative: Bool) {
+    package mutating func nodeAdded(_ name: NodeName, reach: NodeReach, isNative: Bool) {
         guard ordinals[name] == nil else { return }
         ordinals[name] = nextOrdinal
         members[nextOrdinal] = Member(name: name, ordinal: nextOrdinal, reach: reach, isNative: isNative)
@@ -74,7 +74,7 @@ package struct ClusterFormation: Sendable {
     }
 
     /// Removes a node with all reports by it and about it.
-    package mutating func nodeRemoved(_ name: String) {
+    package mutating func nodeRemoved(_ name: NodeName) {
         processEnded(name)
         guard let ordinal = ordinals.removeValue(forKey: name), let gone = members.removeValue(forKey: ordinal)
         else { return }
@@ -82,7 +82,7 @@ package struct ClusterFormation: Sendable {
     }
 
     /// Marks a node as not ready and forgets its reports, because its process has exited.
-    package mutating func processEnded(_ name: String) {
+    package mutating func processEnded(_ name: NodeName) {
         readinessChanged(name, isReady: false)
         guard let ordinal = ordinals[name], let peers = members[ordinal]?.peers else { return }
         for peer in peers.elements { linkClosed(from: ordinal, to: peer) }
@@ -90,7 +90,7 @@ package struct ClusterFormation: Sendable {
     }
 
     /// Updates a node's readiness. Its reports are kept, but count only while it is ready.
-    package mutating func readinessChanged(_ name: String, isReady: Bool) {
+    package mutating func readinessChanged(_ name: NodeName, isReady: Bool) {
         guard let member = member(name), member.isReady != isReady else { return }
         if isReady {
             members[member.ordinal]?.isReady = true
@@ -103,18 +103,18 @@ package struct ClusterFormation: Sendable {
         }
     }
 
-    package mutating func linkOpened(from reporter: String, to peer: String) {
+    package mutating func linkOpened(from reporter: NodeName, to peer: NodeName) {
         guard let reporter = ordinals[reporter], let peer = ordinals[peer] else { return }
         linkOpened(from: reporter, to: peer)
     }
 
-    package mutating func linkClosed(from reporter: String, to peer: String) {
+    package mutating func linkClosed(from reporter: NodeName, to peer: NodeName) {
         guard let reporter = ordinals[reporter], let peer = ordinals[peer] else { return }
         linkClosed(from: reporter, to: peer)
     }
 
     /// Replaces all links that a node has reported.
-    package mutating func peersReported(by reporter: String, _ peers: some Sequence<String>) {
+    package mutating func peersReported(by reporter: NodeName, _ peers: some Sequence<NodeName>) {
         guard let reporter = ordinals[reporter], let before = members[reporter]?.peers else { return }
         let now = SortedSet(peers.compactMap { ordinals[$0] })
         for peer in before.elements where !now.contains(peer) { linkClosed(from: reporter, to: peer) }
@@ -122,7 +122,7 @@ package struct ClusterFormation: Sendable {
     }
 
     /// - Parameter pool: nil if the pool of the node is unknown.
-    package mutating func poolReported(by name: String, _ pool: PoolReport?) {
+    package mutating func poolReported(by name: NodeName, _ pool: PoolReport?) {
         guard let before = member(name), before.pool != pool else { return }
         if before.isReady { countPool(of: before, -1) }
         members[before.ordinal]?.pool = pool
@@ -131,7 +131,7 @@ package struct ClusterFormation: Sendable {
 }
 
 extension ClusterFormation {
-    func member(_ name: String) -> Member? {
+    func member(_ name: NodeName) -> Member? {
         ordinals[name].flatMap { members[$0] }
     }
 
@@ -199,7 +199,7 @@ extension ClusterFormation {
 /// Questions about links that are answered by visiting all pairs of nodes.
 extension ClusterFormation {
     /// Returns the nodes linked to this one, ready or not, in the order of addition.
-    package func peers(of name: String) -> [String] {
+    package func peers(of name: NodeName) -> [NodeName] {
         guard let member = member(name) else { return [] }
         return reportedPeers(of: member).filter { isLinked(member, $0) }.map(\.name)
     }
@@ -208,9 +208,9 @@ extension ClusterFormation {
     var componentCount: Int { countComponents(withExcused: true) }
 
     /// The ready nodes outside the largest component, or of several such, outside that with the oldest node.
-    package var outsiders: Set<String> { Set(components().dropFirst().joined()) }
+    package var outsiders: Set<NodeName> { Set(components().dropFirst().joined()) }
 
-    package func isReady(_ name: String) -> Bool { member(name)?.isReady == true }
+    package func isReady(_ name: NodeName) -> Bool { member(name)?.isReady == true }
 
     /// Returns the ready nodes in groups that are not linked with each other, the largest first. Of groups with the same
     /// size, that with the oldest node comes first.
@@ -219,9 +219,9 @@ extension ClusterFormation {
     ///   - names: the nodes that count; nil for all. The other nodes may still connect them.
     ///   - isUsable: returns whether the link between two nodes counts.
     package func components(
-        among names: Set<String>? = nil,
-        through isUsable: (String, String) -> Bool = { _, _ in true }
-    ) -> [[String]] {
+        among names: Set<NodeName>? = nil,
+        through isUsable: (NodeName, NodeName) -> Bool = { _, _ in true }
+    ) -> [[NodeName]] {
         var components: [Int: [Member]] = [:]
         _ = countComponents(withExcused: true, through: isUsable) {
             if names?.contains($0.name) != false { components[$1, default: []].append($0) }
@@ -231,14 +231,14 @@ extension ClusterFormation {
     }
 
     /// Sets the nodes that need no link in a partial mesh.
-    package mutating func excuse(_ names: Set<String>) {
+    package mutating func excuse(_ names: Set<NodeName>) {
         for (name, ordinal) in ordinals { members[ordinal]?.isExcused = names.contains(name) }
     }
 
     /// - Parameter withExcused: whether a component counts that has only excused nodes.
     private func countComponents(
         withExcused: Bool,
-        through isUsable: (String, String) -> Bool = { _, _ in true },
+        through isUsable: (NodeName, NodeName) -> Bool = { _, _ in true },
         visit: (Member, _ component: Int) -> Void = { _, _ in }
     ) -> Int {
         // The daemon counts in each turn with a change, so each member is looked up only once.
@@ -272,7 +272,7 @@ extension ClusterFormation {
     }
 
     /// Returns how many pairs of ready nodes should be linked and satisfy a condition.
-    package func countExpected(where isMeant: (String, String) -> Bool) -> Int {
+    package func countExpected(where isMeant: (NodeName, NodeName) -> Bool) -> Int {
         let nodes = ordered
         return nodes.indices.reduce(0) { count, index in
             let left = nodes[index]

@@ -21,7 +21,7 @@ typealias Ordinal = Int32
 
 /// A node in the mesh.
 struct Member: Sendable {
-    let name: String
+    let name: NodeName
     let ordinal: Ordinal
     let reach: NodeReach
     let isNative: Bool

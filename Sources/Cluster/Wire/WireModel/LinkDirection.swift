@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Supervision
 
 /// One direction between two nodes. All connections between them share it, so that a limited rate holds for them
 /// together, and the first messages of a type are counted over reconnects.
@@ -8,8 +9,10 @@ package final class LinkDirection {
     private static let fragmentBytes = 1_480
     private static let udpHeaderBytes = 8
 
-    package let from: String
-    package let to: String
+    package let from: NodeName
+    package let to: NodeName
+    /// The two ends, as the report of a message names them.
+    let texts: (from: String, to: String)
     /// The bytes that ``from`` has sent, and those that were delivered to ``to``.
     package var bytes = ByteCounts()
     /// Nil if the network takes no time. The arrivals that this type returns leave that time out.
@@ -27,9 +30,17 @@ package final class LinkDirection {
     /// A bit for each effect that faults have had since ``takeContacts()``.
     private var effects: UInt8 = 0
 
-    package init(from: String, to: String) {
+    package init(from: NodeName, to: NodeName) {
         self.from = from
         self.to = to
+        texts = (from.text, to.text)
+    }
+
+    /// Creates the way of a datagram that a node's gateway has dropped. One end may be the address of another program.
+    package init(atGatewayOf node: NodeName, from sender: String, to receiver: String) {
+        from = node
+        to = node
+        texts = (sender, receiver)
     }
 
     /// Replaces the faults.
@@ -40,7 +51,8 @@ package final class LinkDirection {
         isSlow = path != nil || impairment.takesTime || impairment.loss > 0 || returnDelay > .zero
         replaced = conditions?.impairment ?? .none
         let isOver = impairment == .none
-        conditions = isOver ? nil : LinkConditions(impairment, seed: seed, from: from, to: to, replacing: conditions)
+        conditions =
+            isOver ? nil : LinkConditions(impairment, seed: seed, from: texts.from, to: texts.to, replacing: conditions)
     }
 
     /// Notes that a fault has had an effect on traffic.

@@ -1,4 +1,5 @@
 import Basics
+import Supervision
 
 /// How far the repetition of transactions on a connection has gone.
 package enum RepetitionStage: Comparable, Sendable {
@@ -92,7 +93,7 @@ package struct Repetitions {
 extension LinkDirection {
     /// Returns the senders that are in a cycle of these directions, or behind one. Without a cycle, repetitions come
     /// from a client and end when it stops.
-    package static func sendersInLoop(_ repeating: [LinkDirection]) -> Set<String> {
+    package static func sendersInLoop(_ repeating: [LinkDirection]) -> Set<NodeName> {
         var rest = repeating
         while true {
             let receivers = Set(rest.map(\.to))

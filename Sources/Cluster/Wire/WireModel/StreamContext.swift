@@ -104,7 +104,7 @@ package struct StreamContext {
         var header = header
         (header.bytes, header.isLost) = (ofBytes, isLost)
         if isLost { header.latencyMicroseconds = 0 }
-        recorder.record(header, from: link.from, to: link.to, type: type, text: text, now: now)
+        recorder.record(header, from: link.texts.from, to: link.texts.to, type: type, text: text, now: now)
     }
 }
 

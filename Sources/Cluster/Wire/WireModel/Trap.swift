@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 /// Describes a message that the wire is to hold, so that a fault can begin at that very moment.
 package struct Trap: Codable, Equatable, Sendable {
@@ -6,8 +7,8 @@ package struct Trap: Codable, Equatable, Sendable {
     package private(set) var id: Int
     /// The message's type, sender and receiver; nil for any.
     package var type: String?
-    package var from: String?
-    package var to: String?
+    package var from: NodeName?
+    package var to: NodeName?
     /// Which of the matching messages is held, from 1.
     package var nth: Int
     package var deliversHalf: Bool
@@ -17,8 +18,8 @@ package struct Trap: Codable, Equatable, Sendable {
     package init(
         id: Int,
         type: String? = nil,
-        from: String? = nil,
-        to: String? = nil,
+        from: NodeName? = nil,
+        to: NodeName? = nil,
         nth: Int = 1,
         deliversHalf: Bool = false,
         holdsAll: Bool = false

@@ -1,11 +1,12 @@
 import ControlAPI
 import JSON
+import Supervision
 
 /// What the daemon tells the wire process. Descriptors travel with the message.
 package enum WireOrder: Codable, Equatable, Sendable {
     /// Keep this duplicate of the descriptor at which calls of a node's processes arrive (`pid` is the first of them),
     /// and answer them while no daemon runs. A second descriptor leads to the daemon's `FirstCall`.
-    case keepCalls(node: String, pid: Int)
+    case keepCalls(node: NodeName, pid: Int)
     /// Receive these calls from now on, and pass on as ``WireReport/call(pid:_:)`` what only the daemon can answer.
     case receiveCalls(pid: Int)
     /// Make this change in the address book.
@@ -18,7 +19,7 @@ package enum WireOrder: Codable, Equatable, Sendable {
     /// The daemon delays this `fsync`. If the daemon is killed, let it proceed.
     case holding(pid: Int, call: UInt64)
     /// Relay between two sockets: the dialler's, and the one that leads to the accepter.
-    case relay(id: Int, from: String, to: String)
+    case relay(id: Int, from: NodeName, to: NodeName)
     /// Greet a process, and carry its messages. Report ``PipeReport/piped(pid:members:isReady:)`` once it has answered.
     case pipes(PipeOrder)
     /// Drop all messages on pipes, and empty the services. No node runs.
@@ -36,7 +37,7 @@ package enum WireOrder: Codable, Equatable, Sendable {
     /// Answer with ``WireReport/traffic(_:)``.
     case reportTraffic
     /// The node was removed.
-    case forgetTraffic(node: String)
+    case forgetTraffic(node: NodeName)
     /// Listen on these ports of `publish`, and on no others. The address book says where each leads. The
     /// `privatePorts` among them serve only this user and root.
     case publish(ports: [Int], privatePorts: [Int])

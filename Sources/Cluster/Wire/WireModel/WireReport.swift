@@ -1,5 +1,6 @@
 import ControlAPI
 import JSON
+import Supervision
 
 /// What the wire process tells the daemon.
 package enum WireReport: Codable, Equatable, Sendable {
@@ -9,7 +10,7 @@ package enum WireReport: Codable, Equatable, Sendable {
     /// ``WireOrder/end`` keep their form in all versions. Version 0.29 sends no `compatibility`.
     case hello(compatibility: Int?, pid: Int)
     /// Returned to a later daemon: the descriptor of ``WireOrder/keepCalls(node:pid:)``.
-    case calls(node: String, pid: Int)
+    case calls(node: NodeName, pid: Int)
     /// A call that the daemon is to answer, as the bytes of an `InterceptedCall`.
     case call(pid: Int, [UInt8])
     /// The counterpart of ``WireOrder/answering(pid:call:)``, for the calls that the wire process receives.
@@ -19,29 +20,29 @@ package enum WireReport: Codable, Equatable, Sendable {
     /// A change in the address book.
     case book(JSONValue)
     /// Reports a link's first datagram with a receiver, and again its first with a type. A cut or an exit resets both.
-    case sendsDatagrams(from: String, to: String, areTyped: Bool)
+    case sendsDatagrams(from: NodeName, to: NodeName, areTyped: Bool)
     /// So many more datagrams were dropped because too many waited: for an uplink or a downlink, or else on their way.
-    case overflowed(from: String, to: String, count: Int, reason: DropReason? = nil)
+    case overflowed(from: NodeName, to: NodeName, count: Int, reason: DropReason? = nil)
     /// The lateness of the messages that the network has delivered since the last such report.
     case lateness(Lateness)
     /// Told to a later daemon: a connection that is being relayed.
-    case relaying(id: Int, from: String, to: String)
+    case relaying(id: Int, from: NodeName, to: NodeName)
     /// A later daemon now has everything.
     case complete
     /// The answer to ``WireOrder/sync(request:)``.
     case synced(request: Int)
     /// The answer to ``WireOrder/reportTraffic``, by the names of the nodes.
-    case traffic([String: PeerTraffic])
+    case traffic([NodeName: PeerTraffic])
     /// A connection has ended.
     case closed(id: Int)
     /// The wire process has recognised the protocol of a connection.
     case speaks(id: Int, StreamProtocol)
     /// A trap holds a message.
-    case sprung(trap: Int, from: String, to: String, messageType: String, summary: String)
+    case sprung(trap: Int, from: NodeName, to: NodeName, messageType: String, summary: String)
     /// What the faults had affected when those with this revision replaced them.
     case met(revision: Int, [FaultContact])
     /// The nodes that send each other the same transactions without end; empty once their connections have closed.
-    case loop(senders: [String])
+    case loop(senders: [NodeName])
     case pipes(PipeReport)
     /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
     case messages([UInt8])

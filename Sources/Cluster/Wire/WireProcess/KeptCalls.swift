@@ -14,7 +14,7 @@ final class KeptCalls: EventSource {
     /// How often the answered calls are removed from those that the daemon was given, or delays.
     private static let maxForwarded = 64
 
-    let node: String
+    let node: NodeName
     let pid: Int
     let sockets: SocketCalls
     /// The last call that is known to have been received. The kernel numbers the calls in sequence.
@@ -26,10 +26,10 @@ final class KeptCalls: EventSource {
     private var isReceiving = false
     private unowned let wire: WireProcess
 
-    init(_ node: String, _ pid: Int, _ calls: consuming InterceptedCalls, _ wire: WireProcess) {
+    init(_ node: NodeName, _ pid: Int, _ calls: consuming InterceptedCalls, _ wire: WireProcess) {
         self.node = node
         self.pid = pid
-        sockets = SocketCalls(calls, on: NodeName.number(ofName: node), wire.book)
+        sockets = SocketCalls(calls, on: node, wire.book)
         self.wire = wire
         super.init()
         sockets.traffic = self
@@ -113,7 +113,7 @@ extension KeptCalls: NodeTraffic {
         if wire.book.isGuarded(dial.to) || wire.book.gateway(of: dial.from) != nil {
             return answer(dial.refuse(socket))
         }
-        let to = NodeName.name(of: dial.to)
+        let to = dial.to
         guard wire.isCut(node, to) else { return answer(dial.connectDirectly(socket)) }
         wire.link(from: node, to: to).note(.cut)
         answer(dial.refuse(socket))

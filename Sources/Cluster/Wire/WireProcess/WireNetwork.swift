@@ -17,8 +17,8 @@ final class WireNetwork {
 
     private unowned let wire: WireProcess
     private let loop: EventLoop
-    private var uplinks: [Int: Uplink] = [:]
-    private var downlinks: [Int: Downlink] = [:]
+    private var uplinks: [NodeName: Uplink] = [:]
+    private var downlinks: [NodeName: Downlink] = [:]
     private lazy var probe = DeadlineTimer(loop) { [unowned self] in probed() }
     /// When the probe is due, or was if it has just run. It moves on one turn later, because a stall can fall between
     /// a turn's look for events and its timers.
@@ -36,8 +36,8 @@ final class WireNetwork {
 
     /// Gives a link the path between the present places of its nodes.
     func route(_ link: LinkDirection) {
-        guard let from = NodeName.number(ofName: link.from), let to = NodeName.number(ofName: link.to), from != to
-        else { return }
+        let (from, to) = (link.from, link.to)
+        if from == to || from == .client || to == .client { return }
         let sender = wire.book.places[from] ?? NetworkPlace()
         if uplinks[from]?.bytesPerSecond != sender.uplinkBytesPerSecond {
             uplinks[from] = sender.uplinkBytesPerSecond.map(Uplink.init)
@@ -51,7 +51,7 @@ final class WireNetwork {
             to: receiver,
             uplink: uplinks[from],
             downlink: downlinks[to],
-            seed: UInt64(from << 32 | to)
+            seed: UInt64(from.number << 32 | to.number)
         )
     }
 

@@ -39,7 +39,7 @@ package final class WireProcess: EventSource {
     /// The descriptor of the daemon's ``FirstCall``.
     private var firstCall: FileDescriptor?
     private var connections: [Int: RelayedConnection] = [:]
-    private var links: [String: [String: LinkDirection]] = [:]
+    private var links: [NodeName: [NodeName: LinkDirection]] = [:]
     /// By the numbers of sender and receiver.
     private var datagramLinks: [SIMD2<Int>: DatagramLink] = [:]
     /// Nil until a node speaks Maelstrom's protocol.
@@ -52,12 +52,12 @@ package final class WireProcess: EventSource {
     private(set) lazy var programSockets = ProgramSockets(self)
     /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
     private var repeating: [Int: RelayedConnection] = [:]
-    private var looping: Set<String> = []
+    private var looping: Set<NodeName> = []
     private var loopCheck: TimerID?
     let recorder = MessageRecorder(maxBatchBytes: RelayLimits.unreadBytes)
     let traps = ArmedTraps()
-    private(set) lazy var gateways = DatagramGateways(book, loop) { [unowned self] payload, from, to, reason in
-        report(payload, on: LinkDirection(from: from, to: to), droppedFor: reason)
+    private(set) lazy var gateways = DatagramGateways(book, loop) { [unowned self] payload, link, reason in
+        report(payload, on: link, droppedFor: reason)
     }
     private var isWatched = true
     private var nextReport: (timer: TimerID, isUrgent: Bool)?
@@ -223,13 +223,13 @@ package final class WireProcess: EventSource {
         exitIfUseless()
     }
 
-    func firstProcesses(of node: String) -> [Int32] { kept.values.filter { $0.node == node }.map { Int32($0.pid) } }
+    func firstProcesses(of node: NodeName) -> [Int32] { kept.values.filter { $0.node == node }.map { Int32($0.pid) } }
 
-    func isCutFromAny(_ node: String) -> Bool {
+    func isCutFromAny(_ node: NodeName) -> Bool {
         !faults.isEmpty && kept.values.contains { faults.isCut(node, $0.node) }
     }
 
-    func isCut(_ one: String, _ other: String) -> Bool { faults.isCut(one, other) }
+    func isCut(_ one: NodeName, _ other: NodeName) -> Bool { faults.isCut(one, other) }
 
     // MARK: Datagrams
 
@@ -242,10 +242,10 @@ package final class WireProcess: EventSource {
         return false
     }
 
-    func datagrams(from: Int, to: Int) -> DatagramLink {
-        let ends = SIMD2(from, to)
+    func datagrams(from: NodeName, to: NodeName) -> DatagramLink {
+        let ends = SIMD2(from.number, to.number)
         if let known = datagramLinks[ends] { return known }
-        let made = DatagramLink(link(from: NodeName.member(from), to: NodeName.member(to)), faults, self)
+        let made = DatagramLink(link(from: from, to: to), faults, self)
         datagramLinks[ends] = made
         return made
     }
@@ -254,28 +254,28 @@ package final class WireProcess: EventSource {
         book.apply(change)
         gateways.tables.apply(change)
         switch change {
-        case .added(let node, _), .placed(let node, _): reroute(NodeName.name(of: node))
+        case .added(let node, _), .placed(let node, _): reroute(node)
         case .rebound(let node):
-            let name = NodeName.name(of: node)
+            let name = node
             for connection in connections.values where connection.ends.contains(where: { $0.link.from == name }) {
                 connection.reset()
             }
         case .unplugged(let node):
             for end in ends(of: node) { end.dropUnsent() }
-            for (ends, link) in datagramLinks where ends.x == node { link.dropUnsent() }
+            for (ends, link) in datagramLinks where ends.x == node.number { link.dropUnsent() }
         case .removed(let node):
             programSockets.forget()
             for end in ends(of: node) {
                 loop.schedule(after: RelayLimits.farewell) { [weak end] in end?.dropUnsent() }
             }
         case .exited(let node):
-            for (ends, link) in datagramLinks where ends.x == node || ends.y == node { link.unlink() }
+            for (ends, link) in datagramLinks where ends.x == node.number || ends.y == node.number { link.unlink() }
         default: break
         }
     }
 
-    private func ends(of node: Int) -> [RelayEnd] {
-        let name = NodeName.name(of: node)
+    private func ends(of node: NodeName) -> [RelayEnd] {
+        let name = node
         return connections.values.flatMap(\.ends).filter { $0.link.isSlow && $0.link.from == name }
     }
 
@@ -295,7 +295,7 @@ package final class WireProcess: EventSource {
 
     private func takePipes(_ order: PipeOrder, _ descriptors: inout ReceivedDescriptors) throws(SystemCallError) {
         guard let input = descriptors.take(), let output = descriptors.take() else {
-            return Self.log("cannot carry the messages of node-\(order.node): too many open files; raise `ulimit -n`")
+            return Self.log("cannot carry the messages of \(order.node): too many open files; raise `ulimit -n`")
         }
         guard let plan = MaelstromPlan(order.plan) else {
             return Self.log("cannot understand the daemon's `maelstrom`")
@@ -316,7 +316,7 @@ package final class WireProcess: EventSource {
         connection.apply(faults)
     }
 
-    func link(from: String, to: String) -> LinkDirection {
+    func link(from: NodeName, to: NodeName) -> LinkDirection {
         if let known = links[from]?[to] { return known }
         let link = LinkDirection(from: from, to: to)
         impair(link)
@@ -331,7 +331,7 @@ package final class WireProcess: EventSource {
     }
 
     /// Updates the links from and to a node that may have a new place.
-    private func reroute(_ node: String) {
+    private func reroute(_ node: NodeName) {
         for link in links[node, default: [:]].values { network.route(link) }
         for link in links.values.compactMap({ $0[node] }) { network.route(link) }
     }
@@ -409,16 +409,16 @@ package final class WireProcess: EventSource {
     }
 
     private func reportTraffic() {
-        var nodes: [String: PeerTraffic] = [:]
+        var nodes: [NodeName: PeerTraffic] = [:]
         for link in links.values.flatMap(\.values) where link.from != link.to {
-            nodes[link.from, default: PeerTraffic()][link.to].sent = link.bytes.sent
-            nodes[link.to, default: PeerTraffic()][link.from].received = link.bytes.received
+            nodes[link.from, default: PeerTraffic()][link.to.text].sent = link.bytes.sent
+            nodes[link.to, default: PeerTraffic()][link.from.text].received = link.bytes.received
         }
         report(.traffic(nodes))
     }
 
     /// Clears a removed node's byte counts. Its peers keep theirs, because a counter must never decrease.
-    private func forgetTraffic(of node: String) {
+    private func forgetTraffic(of node: NodeName) {
         for link in links[node, default: [:]].values { link.bytes.sent = 0 }
         for outgoing in links.values { outgoing[node]?.bytes.received = 0 }
     }

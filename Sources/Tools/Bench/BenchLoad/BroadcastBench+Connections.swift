@@ -76,7 +76,7 @@ extension BroadcastBench: ConnectionDelegate {
         let name = message["node"]?["id"]?.string
         let address = message["data"]?.array?.last?.string.flatMap { try? WebSocketURL($0) }
         let index = targets.firstIndex { target in
-            target.name == name || address != nil && target.announced?.place == address?.place
+            target.name.text == name || address != nil && target.announced?.place == address?.place
         }
         guard let index else { return }
         purposes[connection.id] = .watching(index)

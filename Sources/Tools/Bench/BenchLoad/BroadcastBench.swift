@@ -5,6 +5,7 @@ import ControlAPI
 import EventLoop
 import Posix
 import Submitting
+import Supervision
 import Transport
 import WebSocket
 
@@ -26,7 +27,7 @@ package final class BroadcastBench {
 
     /// A node under test.
     package struct Target {
-        package let name: String
+        package let name: NodeName
         let host: String
         package let port: Int
         /// The WebSocket address; nil if the node has none.
@@ -83,14 +84,19 @@ package final class BroadcastBench {
     private var isInterrupted = false
 
     /// - Parameter announcedPorts: by node number, for nodes that may believe they have another port than the status says.
-    package init(_ load: BroadcastLoad, _ status: ClusterStatus, _ control: ControlClient, announcedPorts: [Int: Int])
+    package init(
+        _ load: BroadcastLoad,
+        _ status: ClusterStatus,
+        _ control: ControlClient,
+        announcedPorts: [NodeName: Int]
+    )
         throws(Failure)
     {
         self.load = load
         let ready = status.nodes.filter { $0.state == .ready }
         let credentials = try ready.map { node throws(Failure) in try control.credentials(of: node.name) }
         targets = zip(ready, credentials).map { node, credentials in
-            let announcedPort = announcedPorts[node.number] ?? node.port
+            let announcedPort = announcedPorts[node.name] ?? node.port
             // The firewall of a private program lets clients in.
             let listens = node.listens?.contains { $0.transport == "tcp" && $0.port == announcedPort } == true
             let text = node.address ?? (listens ? "ws://\(node.host):\(node.port)" : nil)
@@ -121,7 +127,7 @@ package final class BroadcastBench {
     }
 
     private static func sources(
-        _ names: [String]?,
+        _ names: [NodeName]?,
         _ targets: [Target],
         outOf all: [NodeStatus]
     ) throws(Failure) -> [Int] {
@@ -135,7 +141,7 @@ package final class BroadcastBench {
         guard missing.isEmpty else { throw .noNodes(missing) }
         let chosen = able.filter { names.contains(targets[$0].name) }
         guard !chosen.isEmpty else {
-            let nodes = ReadableText.list(names.map { name in all.first { $0.name == name }?.label ?? name })
+            let nodes = ReadableText.list(names.map { name in all.first { $0.name == name }?.label ?? name.text })
             throw Failure(.failed, "\(nodes) must be ready and accept WebSocket connections", advice: advice)
         }
         return chosen

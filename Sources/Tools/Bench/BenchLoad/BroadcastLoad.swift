@@ -1,6 +1,7 @@
 import Basics
 import CommandKit
 import JSON
+import Supervision
 
 /// The load of a benchmark run.
 package struct BroadcastLoad: Equatable, Sendable {
@@ -13,11 +14,11 @@ package struct BroadcastLoad: Equatable, Sendable {
     /// The size of each transaction's data in bytes, at least ``BenchTransactions/smallest``.
     package let size: Int
     /// The nodes that receive the transactions in turn; nil for all.
-    package let sources: [String]?
+    package let sources: [NodeName]?
     /// Missing transactions count as lost after this time without any arrival.
     package var timeout: Duration = .seconds(5)
 
-    package init(rate: Int?, seconds: Int, size: Int, sources: [String]?) {
+    package init(rate: Int?, seconds: Int, size: Int, sources: [NodeName]?) {
         self.rate = rate
         self.seconds = seconds
         self.size = size

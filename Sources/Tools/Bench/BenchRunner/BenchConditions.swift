@@ -2,6 +2,7 @@ import Basics
 import CommandKit
 import ControlAPI
 import Posix
+import Supervision
 
 /// Compares the cluster and the machine before and after a measurement: the bytes sent, and whether the machine kept up.
 struct BenchConditions {
@@ -15,7 +16,7 @@ struct BenchConditions {
     }
 
     /// Returns the nodes that no longer have the process with which they began; nil without a daemon.
-    func restartedNodes() -> [String]? {
+    func restartedNodes() -> [NodeName]? {
         // `describe` reports a daemon that does not answer.
         guard let pids = (try? client.status())?.nodes.map(\.pid) else { return nil }
         return before.members.filter { $0.state == .ready && !pids.contains($0.pid) }.map(\.name)

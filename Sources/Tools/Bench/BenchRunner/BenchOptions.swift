@@ -1,5 +1,6 @@
 import BenchLoad
 import CommandKit
+import Supervision
 
 /// The options of `bench broadcast` that decide what is measured.
 struct BenchOptions {
@@ -52,7 +53,7 @@ struct BenchOptions {
     let rate: Int?
     let seconds: Int
     /// The nodes of `--from`, once ``chooseSources(_:of:)`` has read them; nil for all nodes.
-    private(set) var sources: [String]?
+    private(set) var sources: [NodeName]?
     let minPause: Duration?
     /// The share of the nodes to replace in a minute.
     let churn: Double?

@@ -7,6 +7,7 @@ import Copies
 import HuntModel
 import LiveValues
 import Posix
+import Supervision
 import Workload
 
 // `bench broadcast` measures how fast values spread.
@@ -119,7 +120,7 @@ enum BenchVerb {
         let isDelayed = conditions.before.lateness != nil
         var load = try options.transactionLoad(isDelayed: isDelayed, of: invocation.verb)
         if isDelayed {
-            let roundTrip = try client.layout.loadPlan().slowestRoundTrip(among: conditions.before.readyNumbers)
+            let roundTrip = try client.layout.loadPlan().slowestRoundTrip(among: conditions.before.readyNames)
             load.timeout = Waits(settle: load.timeout, roundTrip: roundTrip).settle
         }
         if canRead, !conditions.before.members.contains(where: \.speaksWebSocket) { return nil }
@@ -156,10 +157,10 @@ enum BenchVerb {
 
     /// Returns the ports on which the nodes of a temporary cluster believe they listen, by node number. The status has
     /// the ports that are really open. Returns none for the user's cluster, in which the two are the same.
-    private static func announcedPorts(of status: ClusterStatus, in layout: Layout) throws(Failure) -> [Int: Int] {
+    private static func announcedPorts(of status: ClusterStatus, in layout: Layout) throws(Failure) -> [NodeName: Int] {
         guard try reporting(TemporaryRoot(around: layout)) != nil else { return [:] }
         var plan = try layout.loadPlan()
         plan.rolesOfNodes = status.roles
-        return status.servers.reduce(into: [:]) { $0[$1.number] = plan.node($1.number).port }
+        return status.servers.reduce(into: [:]) { $0[$1.name] = plan.node($1.name).port }
     }
 }

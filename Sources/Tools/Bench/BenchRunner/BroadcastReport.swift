@@ -3,25 +3,26 @@ import BenchLoad
 import CommandKit
 import ControlAPI
 import JSON
+import Supervision
 
 /// The results of `bench broadcast` for nodes that it has joined as a peer.
 struct BroadcastReport {
     private let load: BroadcastLoad
-    private let sources: [String]
-    private let nodes: [String]
+    private let sources: [NodeName]
+    private let nodes: [NodeName]
     /// The nodes that have sent transactions to the bench, so that it could see them arrive.
-    private let watched: [String]
+    private let watched: [NodeName]
     private let ledger: BroadcastLedger
     /// From the first submission until the last transaction was on all nodes.
     private let duration: Duration
     /// TRANSACTION messages between the nodes; nil if some nodes do not count them.
     private let copies: Int?
     /// The nodes that have not told their count. A private node has no port at which to ask.
-    private let uncounted: [String]
+    private let uncounted: [NodeName]
     /// The nodes whose count may have begun anew.
-    private let restarted: [String]
+    private let restarted: [NodeName]
     /// The nodes that have lost their connection to the bench, and whose pool could not be read.
-    private let unchecked: [String]
+    private let unchecked: [NodeName]
     /// The reason why the first refused transaction was refused.
     private let firstError: String?
     /// How long the bench has sent, if that was less than planned.
@@ -31,7 +32,7 @@ struct BroadcastReport {
     /// - Parameters:
     ///   - copies: the TRANSACTION messages that each node has sent, including those to the bench.
     ///   - restarted: the nodes that have lost their process during the run; nil if the daemon cannot tell.
-    init(_ bench: BroadcastBench, copies: [Int?], restarted: [String]?, labels: NodeLabels) {
+    init(_ bench: BroadcastBench, copies: [Int?], restarted: [NodeName]?, labels: NodeLabels) {
         self.labels = labels
         self.restarted = restarted ?? bench.disconnected.sorted().map { bench.targets[$0].name }
         unchecked = bench.unchecked.sorted().map { bench.targets[$0].name }
@@ -48,7 +49,7 @@ struct BroadcastReport {
         shortenedTime = bench.shortenedTime
     }
 
-    private var unwatched: [String] { nodes.filter { !watched.contains($0) } }
+    private var unwatched: [NodeName] { nodes.filter { !watched.contains($0) } }
 
     private var perSecond: Double {
         duration > .zero ? Double(ledger.broadcastLatencies.count) / duration.seconds : 0
@@ -87,7 +88,7 @@ struct BroadcastReport {
         var warnings: [String] = []
         if !unwatched.isEmpty {
             warnings.append(
-                "The figures leave out \(ReadableText.list(unwatched)), which did not connect to the bench."
+                "The figures leave out \(ReadableText.list(unwatched.map(\.text))), which did not connect to the bench."
             )
         }
         if let shortenedTime {
@@ -105,7 +106,7 @@ struct BroadcastReport {
         }
         if !unchecked.isEmpty {
             warnings.append(
-                "The bench lost its connection to \(ReadableText.list(unchecked)) and could not read the pool, "
+                "The bench lost its connection to \(ReadableText.list(unchecked.map(\.text))) and could not read the pool, "
                     + "so what counts as lost may be there."
             )
         }
@@ -130,7 +131,7 @@ struct BroadcastReport {
 
     private func lines(_ style: Style) -> [String] {
         let rate = load.rate.map { "\(Self.grouped($0)) per second" } ?? "as many as possible"
-        let from = sources.count == 1 ? sources[0] : "\(sources.count) nodes in turn"
+        let from = sources.count == 1 ? sources[0].text : "\(sources.count) nodes in turn"
         let to = ReadableText.count(watched.count, "node")
         let time = shortenedTime?.brief ?? "\(load.seconds) s"
         let head = "transactions sent: \(rate) for \(time), \(load.size) bytes each, from \(from), to \(to)"
@@ -162,11 +163,12 @@ struct BroadcastReport {
     private var messages: String {
         guard let messages = messagesPerTransaction else {
             if !restarted.isEmpty {
-                return "messages per transaction: unknown, because \(ReadableText.few(restarted)) dropped out"
+                return
+                    "messages per transaction: unknown, because \(ReadableText.few(restarted.map(\.text))) dropped out"
             }
             if uncounted == nodes { return "messages per transaction: these nodes do not count them" }
             return "messages per transaction: unknown, "
-                + "because no message count is available from \(ReadableText.few(uncounted))"
+                + "because no message count is available from \(ReadableText.few(uncounted.map(\.text)))"
         }
         let perNode = messages / Double(max(1, nodes.count - 1))
         return "\(ReadableText.decimal(messages, places: 2)) messages per transaction, "
@@ -193,8 +195,8 @@ struct BroadcastReport {
     private var json: JSONValue {
         let rounded = { (value: Double) in JSONValue.decimal((value * 1_000).rounded() / 1_000) }
         return [
-            "nodes": .array(nodes.map(JSONValue.string)), "watched": .array(watched.map(JSONValue.string)),
-            "from": .array(sources.map(JSONValue.string)), "rate": .optional(load.rate, JSONValue.integer),
+            "nodes": .nodes(nodes), "watched": .nodes(watched),
+            "from": .nodes(sources), "rate": .optional(load.rate, JSONValue.integer),
             "seconds": .integer(load.seconds), "size": .integer(load.size), "sent": .integer(ledger.sentCount),
             "stored_on_all": .integer(ledger.completeCount), "per_second": rounded(perSecond),
             "success_milliseconds": LatencyQuantiles(ledger.successLatencies)?.json ?? .null,

@@ -81,5 +81,5 @@ extension ClusterStatus {
 
 extension PeerTraffic {
     /// Leaves out the peers outside the cluster, such as the bench itself.
-    var sentToNodes: Int { peers.filter { NodeName.number(ofName: $0) != nil }.map { self[$0].sent }.reduce(0, +) }
+    var sentToNodes: Int { peers.filter { NodeName(text: $0) != nil }.map { self[$0].sent }.reduce(0, +) }
 }

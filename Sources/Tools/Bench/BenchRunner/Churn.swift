@@ -14,7 +14,7 @@ final class Churn {
     private static let hookInterval: Duration = .milliseconds(100)
 
     /// The ready nodes, each with the time since which it has been.
-    private(set) var members: [Int: Duration] = [:]
+    private(set) var members: [NodeName: Duration] = [:]
     private(set) var replaced = 0
     private(set) var underWay = 0
     /// What the removed nodes had sent. The daemon forgets that with them.
@@ -23,7 +23,7 @@ final class Churn {
     private(set) var hasRemovedRestartedNode = false
     /// Why no more nodes are replaced.
     private(set) var failure: Failure?
-    let spared: [Int]
+    let spared: [NodeName]
     private let poller: ValuePoller
     private let control: ControlQueue
     private let perSecond: Double
@@ -32,11 +32,11 @@ final class Churn {
 
     /// Returns the nodes through which newcomers join, those that the user has told to take the writes, and those of all
     /// roles but the largest.
-    private static func spared(in plan: ClusterPlan, _ options: BenchOptions) -> [Int] {
-        let sources = (options.sources ?? []).compactMap(NodeName.number(ofName:))
-        let others = (1...plan.nodes).filter { plan.role(of: $0)?.name != plan.largestRole.name }
-        let known = plan.knownNumbers(of: plan.nodes + 1, existing: 1...plan.nodes)
-        return Set([1] + known + sources + others).filter { $0 <= plan.nodes }.sorted()
+    private static func spared(in plan: ClusterPlan, _ options: BenchOptions) -> [NodeName] {
+        let sources = options.sources ?? []
+        let others = plan.nodeNames.filter { plan.role(of: $0)?.name != plan.largestRole.name }
+        let known = plan.knownNodes(of: NodeName(plan.nodes + 1), existing: plan.nodeNames)
+        return Set([.first] + known + sources + others).filter { $0.number <= plan.nodes }.sorted()
     }
 
     static func requirePossible(in plan: ClusterPlan, _ options: BenchOptions) throws(Failure) {
@@ -56,7 +56,7 @@ final class Churn {
         )
     }
 
-    init(of nodes: [Int], _ options: BenchOptions, _ poller: ValuePoller) {
+    init(of nodes: [NodeName], _ options: BenchOptions, _ poller: ValuePoller) {
         let cluster = poller.cluster
         self.poller = poller
         for node in nodes { members[node] = .zero }
@@ -82,11 +82,11 @@ final class Churn {
         cluster.loop.transport.loop.schedule(after: .milliseconds(20)) { [weak self] in self?.run(during: period) }
     }
 
-    private func replace(_ node: Int) {
+    private func replace(_ node: NodeName) {
         underWay += 1
         members[node] = nil
         poller.left(node)
-        let name = NodeName.name(of: node)
+        let name = node
         request(APICall(.node, on: name)) { churn, fields throws(Failure) in
             let sent = fields.has("traffic") ? try ControlClient.read(PeerTraffic(in: fields)).sentToNodes : 0
             if try ControlClient.read(fields.integer("restarts")) > 0 { churn.hasRemovedRestartedNode = true }
@@ -100,7 +100,7 @@ final class Churn {
     private func add() {
         let addition = AddNodes(.more(1), role: cluster.plan.cluster.largestRole.name)
         request(APICall(.addNodes, body: addition.json.bytes())) { churn, fields throws(Failure) in
-            guard let node = try ControlClient.read(fields.strings("nodes")).last.flatMap(NodeName.number(ofName:))
+            guard let node = try ControlClient.read(fields.strings("nodes")).last.flatMap(NodeName.init(text:))
             else {
                 throw Failure(.failed, "the daemon has added no node")
             }
@@ -108,9 +108,9 @@ final class Churn {
         }
     }
 
-    private func awaitHooks(of node: Int, until deadline: Duration, lastFailure: String? = nil) {
+    private func awaitHooks(of node: NodeName, until deadline: Duration, lastFailure: String? = nil) {
         if !cluster.plan.cluster.hasHooks { return awaitReady(node) }
-        let name = NodeName.name(of: node)
+        let name = node
         request(APICall(.join, on: name)) { churn, fields throws(Failure) in
             if try ControlClient.read(fields.bool("complete")) { return churn.awaitReady(node) }
             let failure = fields.json("failure")?.string ?? lastFailure
@@ -124,8 +124,8 @@ final class Churn {
         }
     }
 
-    private func awaitReady(_ node: Int) {
-        let name = NodeName.name(of: node)
+    private func awaitReady(_ node: NodeName) {
+        let name = node
         // For a node that runs already, this request only waits.
         request(APICall(.start, on: name) { $0.timeToReady = Self.joinTimeout }) { churn, fields throws(Failure) in
             let state = try ControlClient.read(fields.string("state"))

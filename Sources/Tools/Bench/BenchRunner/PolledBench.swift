@@ -38,7 +38,7 @@ final class PolledBench {
     private let conditions: BenchConditions
     private let poller: ValuePoller
     private let churn: Churn
-    private let sources: [Int]
+    private let sources: [NodeName]
     private let valueBytes: Int
     private let firstNumber = Int.random(in: ValuePoller.numbers)
     private let keys: BenchKeys
@@ -60,11 +60,11 @@ final class PolledBench {
         self.invocation = invocation
         valueBytes = try Self.valueBytes(for: plan, options, of: invocation.verb)
         conditions = try BenchConditions(cluster.control)
-        try reporting(cluster.client.follow(members: conditions.before.members.map(\.number)))
+        try reporting(cluster.client.follow(members: conditions.before.members.map(\.name)))
         sources = try conditions.before.writers(options.sources, by: plan)
         let minPause = options.minPause ?? ValuePoller.usualPause
         poller = ValuePoller(cluster, timeout: cluster.waits.settle, minPause: minPause)
-        churn = Churn(of: conditions.before.readyNumbers, options, poller)
+        churn = Churn(of: conditions.before.readyNames, options, poller)
         keys = BenchKeys(ofRun: firstNumber, in: cluster.control.layout)
         meter = ByteMeter(cluster.control, cluster.loop.transport.loop)
     }
@@ -142,7 +142,7 @@ final class PolledBench {
     }
 
     /// The nodes to try for the next write; nil if none is a member.
-    private var nextWriters: [Int]? {
+    private var nextWriters: [NodeName]? {
         // The first two values go to the same node, whose reads then show whether it keeps both.
         if let probe, !ledger.open.isEmpty { return [probe.origin] }
         let turn = probe.flatMap { sources.firstIndex(of: $0.origin) } ?? writeCount % sources.count
@@ -151,7 +151,7 @@ final class PolledBench {
     }
 
     /// Begins a write. The next one need not wait for its answer, so a slow acknowledgement does not lower the rate.
-    private func write(trying nodes: [Int]) throws(Failure) {
+    private func write(trying nodes: [NodeName]) throws(Failure) {
         let number = firstNumber + writeCount
         // Random digits fill the value, because a program may compress its messages.
         let padding = (Self.minValueBytes + plan.dialect.valueTraits.envelopeBytes..<valueBytes).map { _ in
@@ -186,7 +186,7 @@ final class PolledBench {
 
     private func figures(_ tally: ValueLedger.Tally) -> SpreadResult {
         let values = ledger.values
-        let nodes = cluster.readers(in: conditions.before).map(NodeName.name)
+        let nodes = cluster.readers(in: conditions.before)
         let misses = tally.values.flatMap(\.misses)
         var result = SpreadResult(
             curve: SpreadCurve(tally.values.map { ($0.arrivals.map(\.seconds), $0.arrivals.count + $0.misses.count) }),
@@ -198,20 +198,20 @@ final class PolledBench {
             deliveries: values.map { value in value.arrivals.count { $0.node != value.origin } }.reduce(0, +)
         )
         result.resolution = LatencyQuantiles(ledger.resolutions)
-        let origins = Set(values.map(\.origin)).sorted().map(NodeName.name)
-        let from = origins.count == 1 ? origins[0] : "\(origins.count) nodes in turn"
+        let origins = Set(values.map(\.origin)).sorted()
+        let from = origins.count == 1 ? origins[0].text : "\(origins.count) nodes in turn"
         result.head = [
             "\(ReadableText.count(values.count, "value")) in \(options.seconds) s, \(valueBytes) bytes each, "
                 + "from \(from), to \(ReadableText.count(nodes.count, "node"))"
         ]
         let lost = tally.values.count { !$0.misses.isEmpty }
         result.document = [
-            "nodes": .strings(nodes), "from": .strings(origins), "seconds": .integer(options.seconds),
+            "nodes": .nodes(nodes), "from": .nodes(origins), "seconds": .integer(options.seconds),
             "size": .integer(valueBytes), "sent": .integer(writeCount), "lost": .integer(lost),
         ]
         explain(&result, misses: misses)
         if lost > 0, !options.replacesNodes {
-            let lacking = cluster.labels.few(nodes.filter(Set(misses.map(\.node)).contains))
+            let lacking = cluster.labels.few(nodes.filter { node in misses.contains { $0.node == node.text } })
             result.failure = Failure(
                 .failed,
                 "\(ReadableText.count(lost, "value")) could not be read from \(lacking) "
@@ -264,7 +264,7 @@ final class PolledBench {
         result.churn = (churn.replaced, Double(churn.replaced * 60) / Double(result.nodes * options.seconds))
         if churn.replaced > 0 {
             result.notes += [
-                "The churn spared \(ReadableText.few(churn.spared.map(NodeName.name))). Newcomers took the addresses of those that left.",
+                "The churn spared \(ReadableText.few(churn.spared.map(\.text))). Newcomers took the addresses of those that left.",
                 "Each value is expected only on the nodes that were ready when it was written.",
             ]
         }

@@ -106,11 +106,11 @@ struct TemporaryBench {
 
     // MARK: Messages
 
-    private var names: [String] { (1...plan.nodes).map(NodeName.name) }
+    private var names: [NodeName] { plan.nodeNames }
 
     private var description: String {
         let labels = invocation.console.labels
-        let range = plan.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.nodes))"
+        let range = plan.nodes == 1 ? "node-1" : "node-1 to \(NodeName(plan.nodes))"
         return "a temporary cluster with \(labels.isEmpty ? range : labels.few(names)), set up by cluster.yaml"
     }
 

@@ -150,7 +150,7 @@ extension Failure {
     }
 
     /// - Parameter labels: needed only if the cluster has such a node, but the command cannot use it.
-    package static func noNodes(_ names: [String], labels: NodeLabels = NodeLabels()) -> Failure {
+    package static func noNodes(_ names: [NodeName], labels: NodeLabels = NodeLabels()) -> Failure {
         if names.contains(NodeName.client) { return Failure(.failed, APIError.noClient) }
         let missing = names.map { labels.label(of: $0) }.joined(separator: " or ")
         return Failure(.failed, "there is no \(missing) in this cluster", advice: listNodes)

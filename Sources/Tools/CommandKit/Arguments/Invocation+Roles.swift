@@ -18,23 +18,23 @@ extension Invocation {
     /// Replaces each role and each label by its nodes in a cluster that has not been started yet.
     package static func expandingRoles(in text: String, by plan: ClusterPlan, _ labels: NodeLabels) -> String {
         expanding(text) { word in
-            let members = (1...plan.nodes).filter { plan.role(of: $0)?.name == word }.map(NodeName.name)
+            let members = plan.nodeNames.filter { plan.role(of: $0)?.name == word }
             return members.isEmpty ? labels.node(labelled: word).map { [$0] } : members
         }
     }
 
     /// - Parameter nodes: returns the nodes that a word stands for, or nil to keep the word.
-    private static func expanding(_ text: String, nodes: (String) -> [String]?) -> String {
+    private static func expanding(_ text: String, nodes: (String) -> [NodeName]?) -> String {
         let words = text.split(omittingEmptySubsequences: false, whereSeparator: separators.contains).map(String.init)
         let ends = text.filter(separators.contains).map(String.init) + [""]
-        return zip(words, ends).map { (nodes($0)?.joined(separator: ",") ?? $0) + $1 }.joined()
+        return zip(words, ends).map { (nodes($0)?.map(\.text).joined(separator: ",") ?? $0) + $1 }.joined()
     }
 
     /// Looks up each role name and node label in the operands, and returns the nodes for each. If the cluster has no
     /// roles, the result is empty, and the caller reports unknown words.
     ///
     /// - Throws: if a word is neither a node nor a role with nodes.
-    package func roles(in texts: [String]) throws(Failure) -> [String: [String]] {
+    package func roles(in texts: [String]) throws(Failure) -> [String: [NodeName]] {
         let words = texts.flatMap { $0.split(whereSeparator: Self.separators.contains) }.map(String.init).filter(
             NodeLabels.canBeLabel
         )
@@ -46,27 +46,27 @@ extension Invocation {
         let labels = NodeLabels(aliases)
         // Match the number in an operand against the node's label, not against its index in the role. Otherwise
         // `kv-2` would select the role's second node even if the user knows that node as `kv3`.
-        for (number, node) in aliases {
-            let label = labels.label(of: NodeName.name(of: number))
+        for (name, node) in aliases {
+            let label = labels.label(of: name)
             guard let role = node.role, label == node.hostName,
                 let shown = label.split(whereSeparator: { !$0.isNumber }).last.flatMap({ Int($0) })
             else { continue }
-            aliases[number]?.role = NodeRole(role.name, index: shown)
+            aliases[name]?.role = NodeRole(role.name, index: shown)
         }
-        var roles: [String: [String]] = [:]
+        var roles: [String: [NodeName]] = [:]
         for word in words {
             roles[word] = nodes.filter { $0.role?.name == word }.map(\.name)
-            if roles[word] == [], word != NodeName.client {
+            if roles[word] == [], word != NodeName.client.text {
                 roles[word] =
                     labels.node(labelled: word).map { [$0] }
-                    ?? aliases.nodes(named: word.lowercased()).map(NodeName.name)
+                    ?? aliases.nodes(named: word.lowercased())
             }
             guard roles[word] == [] else { continue }
             let plan = try? layout.loadPlan()
             let configured = plan?.roleNames ?? []
             let known = Set(nodes.compactMap(\.role?.name) + configured).sorted()
             if known.isEmpty { return [:] }
-            if word == NodeName.client, !configured.contains(word) {
+            if word == NodeName.client.text, !configured.contains(word) {
                 roles[word] = nil
                 continue
             }
@@ -96,8 +96,8 @@ extension Invocation {
         // The dots separate the ends of a range such as `node-2..node-4`.
         let words = arguments.operands.flatMap { $0.split { Self.separators.contains($0) || $0 == "." } }
         for word in words.map(String.init) {
-            guard let number = NodeName.number(ofName: word),
-                let host = console.labels.number(ofHostNamed: word)
+            guard let number = NodeName(text: word)?.number,
+                let host = console.labels.node(withHostName: word)?.number
             else { continue }
             let problem =
                 "`\(word)` is ambiguous. It could mean node number \(number), or it could mean node number "
@@ -120,7 +120,7 @@ extension Invocation {
             throw Failure(
                 .usage,
                 "\(problem); nothing was removed",
-                advice: Advice.remove(number: host).offered(
+                advice: Advice.remove(NodeName(host)).offered(
                     "If you meant the node whose host name is `\(word)`, remove it by its number"
                 )
             )
@@ -128,7 +128,7 @@ extension Invocation {
     }
 
     /// Returns the full name of a node, typed as `node-3`, as `3`, or as a role that has no other.
-    package func node(named text: String) throws(Failure) -> String {
+    package func node(named text: String) throws(Failure) -> NodeName {
         guard let nodes = try roles(in: [text])[text] else { return try NodeSelection.name(text, of: verb) }
         guard nodes.count == 1 else {
             throw .usage(

@@ -3,6 +3,7 @@ import ControlAPI
 import HTTP1
 import JSON
 import Posix
+import Supervision
 
 /// Sends requests to the daemon of a cluster, over one connection that is reopened when needed.
 package final class ControlClient {
@@ -53,11 +54,11 @@ package final class ControlClient {
     }
 
     /// Starts nodes that are not running and creates missing ones; returns all of these.
-    package func addNodes(_ request: AddNodes, _ mode: StartMode = .plain) throws(Failure) -> NodeNames {
+    package func addNodes(_ request: AddNodes, _ mode: StartMode = .plain) throws(Failure) -> AffectedNodes {
         do {
             let call = APICall(.addNodes, body: request.json.bytes()) { $0.updates = mode == .update }
             let bytes = try self.request(call, lacking: "the nodes are not created")
-            return try Self.read(NodeNames(parsing: bytes))
+            return try Self.read(AffectedNodes(parsing: bytes))
         } catch let error where error.exitCode == .usage {
             // The command line was right, but the cluster has no more numbers for nodes.
             throw error.exiting(with: .failed)
@@ -84,13 +85,13 @@ package final class ControlClient {
     }
 
     @discardableResult
-    package func remove(_ node: String, keepsFolder: Bool, isForced: Bool) throws(Failure) -> NodeNames {
-        let call = APICall.removal(of: node, keepsFolder: keepsFolder, isForced: isForced)
+    package func remove(_ node: NodeName, keepsFolder: Bool, isForced: Bool) throws(Failure) -> AffectedNodes {
+        let call = APICall.removal(of: node.text, keepsFolder: keepsFolder, isForced: isForced)
         let answer = try request(
             call,
             lacking: "\(node: node) has not exited, or is still handing over its transactions"
         )
-        return try Self.read(NodeNames(parsing: answer))
+        return try Self.read(AffectedNodes(parsing: answer))
     }
 
     /// Submits a transaction, and waits until it is stored.
@@ -98,20 +99,21 @@ package final class ControlClient {
     /// - Parameters:
     ///   - transaction: JSON, which is sent unchanged so that no number loses a digit.
     ///   - node: nil lets the daemon choose one.
-    package func submit(_ transaction: [UInt8], to node: String?) throws(Failure) -> Receipt {
+    package func submit(_ transaction: [UInt8], to node: NodeName?) throws(Failure) -> Receipt {
         let bytes = try submit(transaction, with: .submit, to: node)
         return try Self.read(Receipt(FieldReader(parsing: bytes)))
     }
 
     /// Submits transactions of one line each, and returns their results in the same order.
-    package func submit(batch: [[UInt8]], to node: String?) throws(Failure) -> [Result<Receipt, APIError>] {
+    package func submit(batch: [[UInt8]], to node: NodeName?) throws(Failure) -> [Result<Receipt, APIError>] {
         let lines = Array(batch.joined(separator: [UInt8(ascii: "\n")]))
         let bytes = try submit(lines, with: .submitBatch, to: node)
         return try Self.read(BatchReceipt(parsing: bytes)).results
     }
 
-    private func submit(_ body: [UInt8], with operation: Route.Operation, to node: String?) throws(Failure) -> [UInt8] {
-        let call = APICall(operation, body: body) { $0.node = node }
+    private func submit(_ body: [UInt8], with operation: Route.Operation, to node: NodeName?) throws(Failure) -> [UInt8]
+    {
+        let call = APICall(operation, body: body) { $0.node = node?.text }
         let receiver = node.map(Sentence.node) ?? "the node"
         return try request(call, lacking: "\(receiver) has not confirmed the transaction")
     }
@@ -136,13 +138,13 @@ package final class ControlClient {
     }
 
     /// Returns nil if the node has no token.
-    package func credentials(of node: String) throws(Failure) -> NodeCredentials? {
+    package func credentials(of node: NodeName) throws(Failure) -> NodeCredentials? {
         let surroundings = try surroundings(of: node)
         return try reporting(NodeCredentials(surroundings))
     }
 
     /// Returns the folder and the variables of a node's program.
-    package func surroundings(of node: String) throws(Failure) -> NodeSurroundings {
+    package func surroundings(of node: NodeName) throws(Failure) -> NodeSurroundings {
         let bytes = try request(APICall(.environment, on: node))
         return try Self.read(NodeSurroundings(parsing: bytes))
     }
@@ -154,11 +156,11 @@ package final class ControlClient {
     }
 
     /// Restores an entry of the bin. Returns the nodes that the daemon starts, without waiting until they are ready.
-    package func undelete(_ entry: Int?, shell: [String: String]?) throws(Failure) -> NodeNames {
+    package func undelete(_ entry: Int?, shell: [String: String]?) throws(Failure) -> AffectedNodes {
         let body = shell.map { ShellVariables(environment: $0).json.bytes() } ?? []
         let call = APICall(.undelete, body: body) { $0.binEntry = entry }
         let bytes = try request(call, lacking: "the nodes in the way have not exited")
-        return try Self.read(NodeNames(parsing: bytes))
+        return try Self.read(AffectedNodes(parsing: bytes))
     }
 
     /// Stops every node, then the daemon; returns when the daemon has exited.

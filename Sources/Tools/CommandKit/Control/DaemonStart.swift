@@ -226,7 +226,7 @@ package struct DaemonStart {
     }
 
     private func unexpectedEnd() -> Failure {
-        let log = LogFile(of: "daemon", at: layout.daemonLogPath).tail(lines: 5).map { "\n    \($0.text)" }.joined()
+        let log = LogFile.lastLines(5, at: layout.daemonLogPath).map { "\n    \($0)" }.joined()
         let end = log.isEmpty ? "is empty" : "ends with:\(log)"
         return Failure(.failed, "the daemon exited before it was ready; its log, \(layout.daemonLogPath), \(end)")
     }

@@ -2,6 +2,7 @@ import Basics
 import ClusterFiles
 import ControlAPI
 import HTTP1
+import Supervision
 
 /// The daemon's response to one request for a feed.
 package final class FeedResponse {
@@ -21,12 +22,12 @@ package final class FeedResponse {
     }
 
     /// The node whose feed it is.
-    package let node: String
+    package let node: NodeName
     private let layout: Layout
     private let connection: ControlConnection
     private var incompleteLine: [UInt8] = []
 
-    private init(of node: String, _ layout: Layout, _ connection: ControlConnection) {
+    private init(of node: NodeName, _ layout: Layout, _ connection: ControlConnection) {
         self.node = node
         self.layout = layout
         self.connection = connection
@@ -43,14 +44,14 @@ package final class FeedResponse {
         after cursor: String?,
         last: Int?,
         match: String?,
-        from node: String?,
+        from node: NodeName?,
         follows: Bool,
         _ layout: Layout,
         _ waiter: DaemonWaiter
     ) throws(Failure) -> Start {
         let connection = try ControlConnection(to: layout, limits: HTTPLimits(bodyBytes: .max), waiter)
         let call = APICall(.feed) {
-            $0.node = node
+            $0.node = node?.text
             $0.feedCursor = cursor
             $0.last = last
             $0.match = match
@@ -60,7 +61,9 @@ package final class FeedResponse {
         guard case .head(let head) = try connection.next(lacking: "the node has not answered") else {
             throw Failure(.failed, "the daemon's response has no head")
         }
-        if head.status == 200 { return .begun(FeedResponse(of: head.fields["Feed-Node"] ?? "", layout, connection)) }
+        if head.status == 200, let node = head.fields["Feed-Node"].flatMap(NodeName.init(text:)) {
+            return .begun(FeedResponse(of: node, layout, connection))
+        }
         var answer: [UInt8] = []
         while case .body(let bytes) = try connection.next() { answer += bytes }
         guard let error = try? APIError(parsing: answer) else { throw ControlClient.failure(head, answer) }

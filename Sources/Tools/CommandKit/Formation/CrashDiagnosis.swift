@@ -1,12 +1,13 @@
 import Basics
 import ClusterFiles
 import ControlAPI
+import Supervision
 
 /// The crash that most nodes of a cluster have in common, so that it is reported once and not for each node.
 package struct CrashDiagnosis: Equatable {
     /// How a node's process ended, and the lines that say why.
     struct Crash: Equatable {
-        let node: String
+        let node: NodeName
         let cause: LastExit.Cause?
         let reason: Sentence?
         let lines: [String]
@@ -31,7 +32,7 @@ package struct CrashDiagnosis: Equatable {
     package static let searchedLineCount = 50
 
     /// The nodes that have crashed in this way, by number.
-    package let nodes: [String]
+    package let nodes: [NodeName]
     private let total: Int
     private let example: Crash
 
@@ -173,7 +174,7 @@ package struct CommonCrashReporter {
     /// - Parameter isSilent: whether to report nothing this time.
     /// - Returns: the nodes whose crash it has reported.
     @discardableResult
-    package mutating func look(isSilent: Bool = false) throws(Failure) -> [String] {
+    package mutating func look(isSilent: Bool = false) throws(Failure) -> [NodeName] {
         do {
             guard let news = try events.drain() else {
                 isOver = true

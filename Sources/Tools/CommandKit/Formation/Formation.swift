@@ -40,7 +40,7 @@ package struct Formation {
     /// - Throws: ``ExitCode/timedOut``, or a report of the nodes that have failed.
     package func wait(
         from progress: FormationProgress,
-        added: [String]? = nil,
+        added: [NodeName]? = nil,
         until deadline: Instant
     ) throws(Failure) -> FormedCluster {
         var progress = progress
@@ -103,7 +103,7 @@ package struct Formation {
     }
 
     /// Waits until these nodes of a formed mesh have caught up, or until the deadline, and returns the cluster's status then.
-    package func waitForPools(of names: [String], in formed: FormedCluster, until deadline: Instant) throws(Failure)
+    package func waitForPools(of names: [NodeName], in formed: FormedCluster, until deadline: Instant) throws(Failure)
         -> FormedCluster
     {
         var cluster = formed
@@ -121,8 +121,8 @@ package struct Formation {
     }
 
     /// Reports the nodes that keep crashing, although their restarts have not reached `restart.limit`.
-    private func failure(looping loops: [String: CrashLoop], _ status: ClusterStatus) -> Failure {
-        let names = loops.keys.sorted(by: NodePair.isBefore)
+    private func failure(looping loops: [NodeName: CrashLoop], _ status: ClusterStatus) -> Failure {
+        let names = loops.keys.sorted()
         let reasons = names.map { name -> Sentence in
             let exit = status.nodes.first { $0.name == name }?.lastExit
             let loop = loops[name].map { Sentence($0.text) }
@@ -140,8 +140,8 @@ package struct Formation {
     }
 
     /// Reports the nodes that were stopped, paused or removed during the wait; nil if there are none.
-    private func failure(halted: Set<String>, _ added: [String]?, _ status: ClusterStatus) -> Failure? {
-        let failures = halted.sorted(by: NodePair.isBefore).map { name in
+    private func failure(halted: Set<NodeName>, _ added: [NodeName]?, _ status: ClusterStatus) -> Failure? {
+        let failures = halted.sorted().map { name in
             status.nodes.first { $0.name == name }?.haltFailure
                 ?? Failure(.failed, "\(node: name) was removed while this command waited for it")
         }
@@ -172,7 +172,7 @@ package struct Formation {
     }
 
     /// Reports failed nodes with their last log lines; what most of them have in common appears once.
-    private func failure(_ failures: [String: Sentence], _ added: [String]?, _ status: ClusterStatus) -> Failure {
+    private func failure(_ failures: [NodeName: Sentence], _ added: [NodeName]?, _ status: ClusterStatus) -> Failure {
         let failed = status.nodes.filter { failures[$0.name] != nil }
         let crashes = failed.map { CrashDiagnosis.Crash($0, in: client.layout) }
         let shared = CrashDiagnosis(crashes, of: status.nodes.count)
@@ -200,7 +200,7 @@ package struct Formation {
         return Failure(
             code,
             reports.joined(separator: "\n"),
-            advice: "Read more with: supervisor logs \(node: names.first ?? "")\n\(again)"
+            advice: "Read more with: supervisor logs \(names.first.map(Sentence.node) ?? "")\n\(again)"
         )
     }
 }
@@ -292,27 +292,27 @@ package struct FormationProgress: Equatable, Sendable {
     private let wanted: Int
     private var progress: MeshProgress?
     /// The nodes that have failed, each with the reason.
-    private(set) var failures: [String: Sentence] = [:]
+    private(set) var failures: [NodeName: Sentence] = [:]
     /// The nodes that are ready, according to events.
-    private var ready: Set<String> = []
+    private var ready: Set<NodeName> = []
     /// The nodes that were ready, have exited, and have not failed.
-    private var restarting: Set<String> = []
+    private var restarting: Set<NodeName> = []
     /// The nodes that had failed before the command, and were not started again. Nobody waits for these.
-    private var failedBefore: Set<String>
+    private var failedBefore: Set<NodeName>
     /// The nodes that the command waits for, as far as they are known.
-    private var awaited: Set<String>
+    private var awaited: Set<NodeName>
     /// The awaited nodes that were stopped, paused or removed meanwhile, and so will not get ready.
-    private(set) var halted: Set<String> = []
+    private(set) var halted: Set<NodeName> = []
     /// The jobs that have succeeded meanwhile, and that the mesh no longer counts.
-    private var done: Set<String> = []
+    private var done: Set<NodeName> = []
     /// Whether the whole cluster is being stopped. The wait then ends with the daemon.
     private var isGoingDown = false
     /// The failed nodes that the command does not try again, such as a job that runs only on request.
-    package var excused: Set<String> = []
+    package var excused: Set<NodeName> = []
     /// The nodes that the command has added; nil if it is about the whole cluster.
-    var added: Set<String>?
+    var added: Set<NodeName>?
     /// How often each node has crashed during the command.
-    private var crashCounts: [String: Int] = [:]
+    private var crashCounts: [NodeName: Int] = [:]
     /// The message about a failed hook.
     private(set) var hookFailure: Sentence?
 
@@ -350,7 +350,7 @@ package struct FormationProgress: Equatable, Sendable {
         if state == .failed { restarting.remove(node) }
     }
 
-    private mutating func halt(_ node: String) {
+    private mutating func halt(_ node: NodeName) {
         guard awaited.contains(node), !isGoingDown else { return }
         halted.insert(node)
         failures[node] = nil
@@ -376,11 +376,13 @@ package struct FormationProgress: Equatable, Sendable {
     var isSettled: Bool { areNodesSettled && progress?.mesh.isAsFormedAsCanBe != false }
 
     /// The crash loops among the nodes that the command is about.
-    var crashLoops: [String: CrashLoop] { progress?.mesh.crashLoops.filter { added?.contains($0.key) != false } ?? [:] }
+    var crashLoops: [NodeName: CrashLoop] {
+        progress?.mesh.crashLoops.filter { added?.contains($0.key) != false } ?? [:]
+    }
 
     /// The loops that make the command fail. One late crash of a single node is not enough, even if the command has no
     /// time left to outwait it.
-    var provenLoops: [String: CrashLoop] { areAllLooping ? crashLoops : crashLoops.filter { $1.crashes > 1 } }
+    var provenLoops: [NodeName: CrashLoop] { areAllLooping ? crashLoops : crashLoops.filter { $1.crashes > 1 } }
 
     /// Whether every node keeps crashing. If only some do, they may be waiting for the others.
     var isHopeless: Bool {
@@ -432,13 +434,14 @@ extension ClusterStatus {
     /// Returns `origin` and the ready nodes that it can reach through ready nodes.
     ///
     /// - Parameter unknownPeers: what to assume for a node that does not report its peers.
-    package func readyNodes(reachableFrom origin: String, unknownPeers: [String]) -> Set<String> {
-        var rest = readyMembers.map { ($0.name, Set($0.peers ?? unknownPeers)) }
+    package func readyNodes(reachableFrom origin: NodeName, unknownPeers: [NodeName]) -> Set<NodeName> {
+        let known = { (node: NodeStatus) in node.peers?.compactMap(NodeName.init(text:)) ?? unknownPeers }
+        var rest = readyMembers.map { ($0.name, Set(known($0))) }
         var reached = [(origin, rest.first { $0.0 == origin }?.1 ?? [])]
         var next = 0
         while next < reached.count {
             let (name, peers) = reached[next]
-            let isLinked = { (other: (String, Set<String>)) in peers.contains(other.0) || other.1.contains(name) }
+            let isLinked = { (other: (NodeName, Set<NodeName>)) in peers.contains(other.0) || other.1.contains(name) }
             reached += rest.filter(isLinked)
             rest.removeAll(where: isLinked)
             next += 1

@@ -180,7 +180,8 @@ package struct Shortfall {
                 let node = ready[index]
                 guard Self.canBeLinked(node, other), let peers = node.peers else { return nil }
                 if status.mesh.faults.isCut(node.name, other.name) { return nil }
-                return peers.contains(other.name) ? nil : "\(node: node.name) is not connected to \(node: other.name)"
+                return peers.contains(other.name.text)
+                    ? nil : "\(node: node.name) is not connected to \(node: other.name)"
             }
         }
     }
@@ -208,7 +209,7 @@ package struct Shortfall {
     }
 
     /// Returns a line for each group of a partition: how many transactions its nodes hold, compared with the fullest node of all.
-    private func groupDifferences(_ groups: [[String]]) -> [Sentence] {
+    private func groupDifferences(_ groups: [[NodeName]]) -> [Sentence] {
         let named = Set(groups.joined())
         let others = status.nodes.map(\.name).filter { !named.contains($0) }
         let most = status.nodes.compactMap(\.transactions).max() ?? 0

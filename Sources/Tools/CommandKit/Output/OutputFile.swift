@@ -88,7 +88,7 @@ package struct OutputFile {
         {
             return "a file that the hunt saved for a story"
         }
-        if Self.isInNode(folder) || target.isWithin(Directory.resolved(layout.nodePath("node-1"))) {
+        if Self.isInNode(folder) || target.isWithin(Directory.resolved(layout.nodePath(.first))) {
             return "a file of a node"
         }
         // A configuration with mistakes names no files.

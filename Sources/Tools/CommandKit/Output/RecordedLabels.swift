@@ -31,8 +31,8 @@ package final class RecordedLabels {
     /// Gives fixed labels to the nodes of a plan, for a command that runs copies of the cluster.
     package init(of plan: ClusterPlan, _ layout: Layout) {
         self.layout = layout
-        let nodes = (1...plan.nodes).map(plan.node).map {
-            ($0.number, NodeAliases(role: $0.role, hostName: $0.configuredHostName))
+        let nodes = plan.nodeNames.map(plan.node).map {
+            ($0.name, NodeAliases(role: $0.role, hostName: $0.configuredHostName))
         }
         labels = NodeLabels(Dictionary(uniqueKeysWithValues: nodes))
         followsState = false

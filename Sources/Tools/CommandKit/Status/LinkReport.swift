@@ -11,7 +11,7 @@ package struct LinkReport {
     ///   - count: the number of nodes in the cluster.
     package init(
         _ faults: Faults,
-        _ pairs: some Sequence<(String, String)>,
+        _ pairs: some Sequence<(NodeName, NodeName)>,
         among count: Int,
         _ labels: NodeLabels = NodeLabels()
     ) {
@@ -19,7 +19,7 @@ package struct LinkReport {
         let isEveryLink = links.reduce(0) { $0 + $1.others.count } == count * (count - 1) / 2
         if isEveryLink, links.count > 1, let remark = links.first?.remark, remark.direction == .both,
             links.allSatisfy({
-                $0.remark == remark && $0.one != NodeName.client && !$0.others.contains(NodeName.client)
+                $0.remark == remark && $0.one != .client && !$0.others.contains(.client)
             })
         {
             lines = ["all – all: \(remark.text)"]
@@ -30,13 +30,13 @@ package struct LinkReport {
 
     /// A fault that the links of one node with some others share.
     private struct Links {
-        let one: String
+        let one: NodeName
         let remark: LinkRemark
-        var others: [String] = []
+        var others: [NodeName] = []
 
         func line(among count: Int, _ labels: NodeLabels) -> String {
-            let peers = one == NodeName.client ? count : count - 1
-            let isWithAll = others.count > 1 && others.count == peers && !others.contains(NodeName.client)
+            let peers = one == .client ? count : count - 1
+            let isWithAll = others.count > 1 && others.count == peers && !others.contains(.client)
             let one = labels.shortName(of: one)
             let others = isWithAll ? "all" : others.map(labels.shortName).joined(separator: ",")
             switch remark.direction {
@@ -47,9 +47,9 @@ package struct LinkReport {
         }
     }
 
-    private static func links(_ faults: Faults, _ pairs: some Sequence<(String, String)>) -> [Links] {
+    private static func links(_ faults: Faults, _ pairs: some Sequence<(NodeName, NodeName)>) -> [Links] {
         var result: [Links] = []
-        var places: [String: [LinkRemark: Int]] = [:]
+        var places: [NodeName: [LinkRemark: Int]] = [:]
         var seen: Set<NodePair> = []
         for (one, other) in pairs where seen.insert(NodePair(one, other)).inserted {
             let remarks = faults.remarks(on: one, other)
@@ -69,7 +69,7 @@ package struct LinkReport {
 
 extension ClusterStatus {
     /// The names that can be the ends of a link.
-    package var linkEnds: [String] { nodes.map(\.name) + (hasClient ? [NodeName.client] : []) }
+    package var linkEnds: [NodeName] { nodes.map(\.name) + (hasClient ? [NodeName.client] : []) }
 
     var partitionLine: String? { mesh.faults.partitionLine(naming: NodeLabels(self).shortName) }
 
@@ -83,7 +83,7 @@ extension ClusterStatus {
             NodeLabels(self)
         )
         let ofNodes = nodes.filter { $0.faults != NodeFaults() }.map {
-            "\($0.label ?? $0.name): \($0.faults.texts.joined(separator: ", "))"
+            "\($0.label ?? $0.name.text): \($0.faults.texts.joined(separator: ", "))"
         }
         return (partitionLine.map { [$0] } ?? []) + links.lines + ofNodes + traps.map(\.text)
     }

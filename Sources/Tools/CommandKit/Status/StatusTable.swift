@@ -18,7 +18,7 @@ package struct StatusTable {
     /// Whether the line about the mesh follows the table.
     var showsSummary = true
     /// The nodes whose last exit needs no explanation below the table.
-    package var explainedElsewhere: Set<String> = []
+    package var explainedElsewhere: Set<NodeName> = []
     /// The nodes to list. The line about the mesh counts all.
     package var selection = NodeSelection.all
 
@@ -36,8 +36,8 @@ package struct StatusTable {
         end += explanations + hints.map { style(.faint, $0) }
         // Two lines are for the headings and the blank line below the nodes.
         let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
-        let numbers = Set(shown.map(\.number))
-        let left = nodes.filter { !numbers.contains($0.number) }
+        let names = Set(shown.map(\.name))
+        let left = nodes.filter { !names.contains($0.name) }
         if shown.isEmpty { return ([Self.count(left, "node")] + end).joined(separator: "\n") }
         let rest = left.isEmpty ? [] : [style(.faint, Self.count(left, "more node"))]
         return (lines(of: shown) + rest + [""] + end).joined(separator: "\n")
@@ -64,8 +64,8 @@ package struct StatusTable {
     private func shownNodes(inLines limit: Int?) -> [NodeStatus] {
         guard let limit, limit < nodes.count else { return nodes }
         // The last line is for the number of the others.
-        let urgent = nodes.sorted(on: { ($0.state.urgency, $0.number) }, by: <)
-        return urgent.prefix(max(0, limit - 1)).sorted(on: \.number)
+        let urgent = nodes.sorted(on: { ($0.state.urgency, $0.name) }, by: <)
+        return urgent.prefix(max(0, limit - 1)).sorted(on: \.name)
     }
 
     /// `26 more nodes: 25 ready, 1 stopped`
@@ -119,7 +119,7 @@ package struct StatusTable {
         showsRoles: Bool
     ) -> [Table.Cell] {
         [
-            Table.Cell(node.name, node.label == nil ? .strong : .faint),
+            Table.Cell(node.name.text, node.label == nil ? .strong : .faint),
             Table.Cell(node.label ?? "", .strong),
             Table.Cell(showsRoles ? node.role ?? "" : ""),
             Table.Cell(node.printedID.map(ids.short) ?? node.protocolID ?? ""),
@@ -197,12 +197,12 @@ package struct StatusTable {
     /// Why programs have ended, those in trouble first. The column of remarks is too narrow for it.
     private var explanations: [String] {
         let nodes = nodes.filter { !explainedElsewhere.contains($0.name) }
-            .sorted(on: { ($0.state.urgency, $0.number) }, by: <)
+            .sorted(on: { ($0.state.urgency, $0.name) }, by: <)
         var seen: Set<Sentence> = []
         let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }
         return distinct.prefix(min((lineLimit ?? .max) / 8, Self.maxExplanations)).flatMap { explanation in
             let names = nodes.filter { $0.lastExit?.explanation?.summary == explanation.summary }.map {
-                $0.label ?? $0.name
+                $0.label ?? $0.name.text
             }
             return [style(.caution, "last exit of \(ReadableText.few(names)):")] + explanation.lines.map { "    \($0)" }
         }
@@ -293,9 +293,9 @@ extension ClusterStatus {
     }
 
     /// The ready nodes, in groups that are not linked with each other.
-    var linkedParts: [[String]] {
+    var linkedParts: [[NodeName]] {
         var rest = readyMembers.map(\.name)
-        var parts: [[String]] = []
+        var parts: [[NodeName]] = []
         while let first = rest.first {
             let part = readyNodes(reachableFrom: first, unknownPeers: [])
             parts.append(rest.filter(part.contains))
@@ -308,14 +308,20 @@ extension ClusterStatus {
     var linksAmongPeers: Int {
         let ready = nodes.filter { $0.state == .ready }
         let names = Set(ready.map(\.name))
-        return Set(ready.flatMap { node in (node.peers ?? []).filter(names.contains).map { NodePair(node.name, $0) } })
-            .count
+        return Set(
+            ready.flatMap { node in
+                (node.peers ?? []).compactMap(NodeName.init(text:)).filter(names.contains).map {
+                    NodePair(node.name, $0)
+                }
+            }
+        )
+        .count
     }
 }
 
 extension NodeStatus {
     /// Nil for a node that has its name as its id, because only other roles have the hook `init`.
-    fileprivate var printedID: String? { role != nil && id == name ? nil : id }
+    fileprivate var printedID: String? { role != nil && id == name.text ? nil : id }
 }
 
 extension NodeState {

@@ -23,7 +23,7 @@ package struct MessageCensus: Sendable {
     mutating func count(_ messages: [NodeMessage], during story: ClosedRange<String>) {
         var previous: [String: NodeMessage] = [:]
         // No fault affects the messages of Maelstrom's services.
-        for message in messages where [message.from, message.to].allSatisfy({ NodeName.number(ofName: $0) != nil }) {
+        for message in messages where [message.from, message.to].allSatisfy({ NodeName(text: $0) != nil }) {
             hasMessages = true
             let before = previous.updateValue(message, forKey: message.from)
             guard let type = message.type,

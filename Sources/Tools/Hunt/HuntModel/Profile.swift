@@ -1,6 +1,7 @@
 import Basics
 import ControlAPI
 import HuntStories
+import Supervision
 
 /// All that a hunt knows about the program: what the user has said, and what the lives have shown so far.
 ///
@@ -45,7 +46,7 @@ package struct Profile: FaultProfile {
     /// How many nodes one kill may take.
     package var maxDown: Int
     package var cast = Cast()
-    package var nodesBehindNAT: [Int] = []
+    package var nodesBehindNAT: [NodeName] = []
     /// The longest time that the network of cluster.yaml adds to a message and its answer.
     package var roundTrip = Duration.zero
     package var oldVersion: OldVersion?
@@ -194,8 +195,8 @@ package struct Profile: FaultProfile {
     package var canTrapFileCalls: Bool { obstacles[.disk] == nil }
     /// Whether each write gets a key of its own, so that none replaces another.
     package var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
-    package var writers: [Int] { cast.nodes(in: cast.ofWrites, among: founders) }
-    package var readers: [Int] { cast.nodes(in: cast.ofReads, among: founders) }
+    package var writers: [NodeName] { cast.nodes(in: cast.ofWrites, among: founders) }
+    package var readers: [NodeName] { cast.nodes(in: cast.ofReads, among: founders) }
 
     /// A title for each node. Only the nodes that take writes can lead or follow.
     package var titles: [Title] {
@@ -277,15 +278,15 @@ package struct Profile: FaultProfile {
             return obstacles[fault.kind] ?? obstacle
         }
         guard fault.kind.needs.contains(.nat) else { return obstacles[fault.kind] }
-        guard case .node(let node) = fault.titles.first, node <= size else { return reason(against: fault.kind) }
+        guard case .node(let node) = fault.titles.first, node.number <= size else { return reason(against: fault.kind) }
         return nodesBehindNAT.contains(node)
-            ? nil : "it needs a node behind a NAT, but \(node: nodeName(node)) has no `nat` in cluster.yaml"
+            ? nil : "it needs a node behind a NAT, but \(node: node) has no `nat` in cluster.yaml"
     }
 
     /// Returns the nodes that may have a title.
-    private func candidates(for title: Title?) -> [Int] {
+    private func candidates(for title: Title?) -> [NodeName] {
         switch title {
-        case .node(let number): [number]
+        case .node(let name): [name]
         case .role(let name): cast.nodes(in: [name], among: founders)
         case .leader, .follower: writers
         default: founders

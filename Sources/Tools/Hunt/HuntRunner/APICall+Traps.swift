@@ -6,7 +6,7 @@ import Supervision
 
 /// The request that sets the trap of a fault, and the daemon's answers about it.
 extension APICall {
-    init(settingTrap name: String, for trigger: Fault.Trigger, of kind: Fault.Kind, from sender: Int?) {
+    init(settingTrap name: String, for trigger: Fault.Trigger, of kind: Fault.Kind, from sender: NodeName?) {
         self.init(.setTrap, on: name) {
             $0.nth = trigger.nth
             $0.deliversHalf = kind.tearsMessage
@@ -25,8 +25,8 @@ extension APICall {
 extension HeldMessage {
     init(parsing bytes: [UInt8]) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes)
-        guard let from = NodeName.number(in: try fields.string("from")),
-            let to = NodeName.number(in: try fields.string("to"))
+        guard let from = NodeName(typed: try fields.string("from")),
+            let to = NodeName(typed: try fields.string("to"))
         else { throw fields.bad("from", "two nodes") }
         self.init(from: from, to: to, name: try fields.string("name"))
         newFile = try fields.optional("new_file", fields.string)

@@ -4,6 +4,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import Supervision
 import Workload
 
 /// Makes the writes of a burst, as a ``Burst`` directs them.
@@ -32,7 +33,7 @@ final class BurstPlayer {
     ///   - nextTransaction: returns nil for a burst of plain writes.
     init(
         of step: ClientRequest,
-        at node: Int,
+        at node: NodeName,
         in cluster: HuntedCluster,
         since start: Instant,
         timeoutStart: (() -> Instant)?,

@@ -34,7 +34,7 @@ extension HuntSetup {
             exceptions: Set(cluster.overrides.filter { $0.value.command != nil }.keys),
             roles: cluster.roles.isEmpty ? nil : Set(name.map { [$0] } ?? inheriting.compactMap(\.name))
         )
-        if (1...cluster.nodes).contains(where: { [cast] in version.applies(to: $0, in: cast) }) { return version }
+        if cluster.nodeNames.contains(where: { [cast] in version.applies(to: $0, in: cast) }) { return version }
         guard version.roles?.isEmpty != true else {
             throw Failure(
                 .configuration,

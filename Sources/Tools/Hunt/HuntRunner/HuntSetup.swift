@@ -114,9 +114,11 @@ struct HuntSetup {
         profile.commands = plan.rolesOfCommands
         profile.stopsAfterCalls = InterceptedCalls.outlastSignals
         profile.cast = cast
-        profile.nodesBehindNAT = members.filter { $0.place.nat != nil }.map(\.number)
+        profile.nodesBehindNAT = members.filter { $0.place.nat != nil }.map(\.name)
         let joins = kinds.contains(.join) ? Story.maxJoins : 0
-        profile.roundTrip = cluster.slowestRoundTrip(among: Array(cluster.nodeNumbers.prefix(cluster.nodes + joins)))
+        profile.roundTrip = cluster.slowestRoundTrip(
+            among: NodeName.upTo(min(cluster.nodes + joins, cluster.nodeNumbers.upperBound))
+        )
         profile.oldVersion = oldVersion
         profile.strategies.subtract(omittedStrategies ?? [])
         // `--shrink` waits for all of `settle`, because only a search measures how long correct nodes can lag.
@@ -125,17 +127,17 @@ struct HuntSetup {
     }
 
     /// The role of each node that is a job.
-    var jobs: [Int: String] {
-        var jobs: [Int: String] = [:]
-        for number in 1...cluster.nodes where cluster.node(number).isJob {
-            jobs[number] = cluster.role(of: number)?.name
+    var jobs: [NodeName: String] {
+        var jobs: [NodeName: String] = [:]
+        for name in cluster.nodeNames where cluster.node(name).isJob {
+            jobs[name] = cluster.role(of: name)?.name
         }
         return jobs
     }
 
     var cast: Cast {
         var cast = Cast()
-        for number in 1...cluster.nodes { cast.ofNode[number] = cluster.role(of: number) }
+        for name in cluster.nodeNames { cast.ofNode[name] = cluster.role(of: name) }
         cast.jobs = Set(jobs.keys)
         for node in cluster.foundingMembers
         where node.worksOutsideItsFolder(in: layout) || !node.linkedFolders(in: layout).isEmpty {
@@ -179,7 +181,7 @@ struct HuntSetup {
 
     /// Says what runs, and what it has to keep.
     var introduction: String {
-        let program = cluster.node(1).program
+        let program = cluster.node(.first).program
         let command = ReadableText.onOneLine(program.command.joined(separator: " "))
         let shortCommand = ReadableText.onOneLine(File.split(program.command[0]).name) + " …"
         let roles = cluster.memberRoles.filter { $0.nodes > 0 }.map { "\($0.nodes) \($0.name ?? "")" }.joined(

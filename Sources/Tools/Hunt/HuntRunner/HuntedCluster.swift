@@ -59,7 +59,7 @@ package final class HuntedCluster {
     private var eventCursor = 0
     private var isResting = false
     /// The members with which each life begins.
-    package let nodes: [Int]
+    package let nodes: [NodeName]
 
     /// Creates the files; nothing runs yet.
     ///
@@ -82,7 +82,7 @@ package final class HuntedCluster {
         self.mesh = mesh
         self.plan = plan
         let members = mesh.plan.foundingMembers
-        nodes = members.map(\.number)
+        nodes = members.map(\.name)
         profile = Profile(nodes: members.count, settle: plan.settle)
         if !mesh.plan.carrier.hasConnections { profile.traffic = .messages }
         loop = transport.loop
@@ -106,7 +106,7 @@ package final class HuntedCluster {
     }
 
     @discardableResult
-    package func start() throws(Failure) -> NodeNames {
+    package func start() throws(Failure) -> AffectedNodes {
         try daemon.start().addNodes(AddNodes(.configured))
     }
 
@@ -170,7 +170,7 @@ package final class HuntedCluster {
         if exchange(&isResting, with: true) { return }
         for node in client.members {
             // The daemon refuses if the node is dead already, and the next reset reports any other failure.
-            control.send(.kill(NodeName.name(of: node))) { _ in }
+            control.send(.kill(node)) { _ in }
         }
     }
 
@@ -247,7 +247,7 @@ package final class HuntedCluster {
         try crashEvents().compactMap { event in
             guard let reason = event.crash, let node = event.node, let time = Timestamp(event.time) else { return nil }
             let at = Duration.microseconds(time.milliseconds * 1_000 - origin)
-            return History.Crash(of: node, at: at, reason: relative(reason), blame: event.blame)
+            return History.Crash(of: node.text, at: at, reason: relative(reason), blame: event.blame)
         }
     }
 
@@ -259,7 +259,7 @@ package final class HuntedCluster {
     /// Returns the events of the crashes since the latest reset.
     private func crashEvents() throws(Failure) -> [ClusterEvent] {
         var crashes: [ClusterEvent] = []
-        let jobs = profile.cast.jobs.map(nodeName)
+        let jobs = profile.cast.jobs
         let stream = try EventStream<ClusterEvent>(mesh.layout, waiter, after: eventCursor, follows: false)
         try stream.readAll { event in
             guard event.crash != nil, let node = event.node else { return }
@@ -275,7 +275,7 @@ package final class HuntedCluster {
         let call = flaw.call
         // Old data is not a mistake in hunt.yaml, so the message does not point to a line there.
         let place = flaw.isOldData ? "" : plan.prefix(forRequest: call.operation.name)
-        let error = lastError(of: call.node)
+        let error = NodeName(text: call.node).flatMap(lastError)
         let answers: [Sentence] = ([call] + client.failures(like: call.operation)).withDistinctAnswers.map {
             "\(node: $0.node): \($0.answer.sentence)"
         }
@@ -319,7 +319,7 @@ package final class HuntedCluster {
     }
 
     /// Returns the latest crash of this node or of another, or else the latest error in the node's log.
-    private func lastError(of node: String) -> Sentence? {
+    private func lastError(of node: NodeName) -> Sentence? {
         // If the daemon does not answer, the log is still there.
         let crashes = (try? crashEvents()) ?? []
         let latest = crashes.last { $0.node == node } ?? crashes.last
@@ -336,9 +336,9 @@ package final class HuntedCluster {
         }
     }
 
-    package func logPath(of node: Int) -> String { mesh.layout.logPath(of: NodeName.name(of: node)) }
+    package func logPath(of node: NodeName) -> String { mesh.layout.logPath(of: node) }
 
-    private func lastLines(of node: String) -> [String] {
+    private func lastLines(of node: NodeName) -> [String] {
         LogFile(of: node, at: mesh.layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines)
             .map { String($0.text.prefix(NodeAnswer.maxTextLength)) }
     }
@@ -393,7 +393,7 @@ package final class HuntedCluster {
             let network = ActiveFault.network(under: [.slightDelay], nodes: nodes)
             return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
         case .interceptedSyncs, .trackedWrites, .interceptedWrites: return wireObstacle ?? copyObstacle
-        case .clocks: return try refusal(of: APICall(.clock, on: nodeName(nodes[0])) { $0.clockOffsetSeconds = 0 })
+        case .clocks: return try refusal(of: APICall(.clock, on: nodes[0]) { $0.clockOffsetSeconds = 0 })
         case .changingMembers:
             return mesh.plan.carrier.hasConnections ? copyObstacle : "Maelstrom's nodes are fixed at their start"
         // The profile, the kind and the setup check these without a daemon.

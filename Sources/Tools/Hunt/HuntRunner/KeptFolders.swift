@@ -61,7 +61,7 @@ struct KeptFolders {
     private func fill(from mesh: TemporaryMesh, story: String) throws(SystemCallError) {
         let written = Self.writtenInWorkingDirectories(of: mesh)
         var files = written
-        for node in try Directory.list(mesh.layout.directory) where NodeName.number(ofName: node) != nil {
+        for node in try mesh.layout.nodesWithFolders() {
             for (source, info) in mesh.files(in: mesh.layout.nodePath(node)) {
                 files.append((source, String(source.dropFirst(mesh.layout.directory.count + 1)), info.sizeInBytes))
             }
@@ -119,7 +119,7 @@ struct KeptFolders {
     private static func writtenInWorkingDirectories(of mesh: TemporaryMesh) -> [Entry] {
         let (layout, enclosure) = (mesh.layout, mesh.enclosure)
         var owners: [String: String] = [:]
-        for node in (1...mesh.plan.nodes).map(mesh.node).sorted(on: { $0.isJob ? Int.max : $0.number }) {
+        for node in mesh.plan.nodeNames.map(mesh.node).sorted(on: { $0.isJob ? Int.max : $0.name.number }) {
             let folder = mesh.workingPath(of: node)
             guard folder.isWithin(enclosure.mirror), !layout.isInNodeFolder(folder) else { continue }
             owners[folder] = owners[folder] ?? "\(node.name).directory"

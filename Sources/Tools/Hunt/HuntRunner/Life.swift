@@ -6,6 +6,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import Supervision
 import Workload
 
 /// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes, writes to
@@ -39,7 +40,7 @@ final class Life {
     private var writes: [Call] = []
     /// The history up to the acknowledged one of these.
     private var untilWrite = History()
-    private var leader = 1
+    private var leader = NodeName.first
     private var wasBusy: (() -> Bool)?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in
         if member.phase == .playing { watchStory() } else { takeNextStep() }
@@ -186,7 +187,7 @@ final class Life {
         }
     }
 
-    private func wasPlayed(_ played: (history: History, leader: Int)) {
+    private func wasPlayed(_ played: (history: History, leader: NodeName)) {
         (observation.history, leader) = played
         if history.faults.contains(where: \.kind.losesWrites) {
             observation.history.sparedFiles.formUnion(cluster.profile.sparedFiles)

@@ -10,7 +10,7 @@ import Supervision
 final class RacePlayer {
     /// What the race needs of the story's player.
     enum Request {
-        case restart(node: Int)
+        case restart(node: NodeName)
         case finish
         case fail(Failure)
     }
@@ -74,8 +74,8 @@ final class RacePlayer {
             $0.holdsAll = true
             $0.nth = trap.nth
             $0.messageType = trap.type
-            $0.sender = NodeName.name(of: trap.from)
-            $0.receiver = NodeName.name(of: trap.to)
+            $0.sender = trap.from.text
+            $0.receiver = trap.to.text
         }
         armed.insert(trap.id)
         cluster.control.sendAside(call) { [weak self] answer in

@@ -3,6 +3,7 @@ import EventLoop
 import HuntModel
 import HuntStories
 import Posix
+import Supervision
 import Workload
 
 /// Reads the nodes before and after each leave and wipe of a story, so that a ``Removal`` excuses as little as possible.
@@ -29,7 +30,13 @@ final class RemovalReader {
     ///
     /// - Parameter calm: the life so far, if no fault can keep a write from showing. While no node shows one of its
     ///   acknowledged writes, the reads go on for the time to settle: only that tells a lost write from a slow one.
-    func read(_ nodes: [Int], before number: Int, calm: History?, since began: Duration, done: @escaping () -> Void) {
+    func read(
+        _ nodes: [NodeName],
+        before number: Int,
+        calm: History?,
+        since began: Duration,
+        done: @escaping () -> Void
+    ) {
         let waited = elapsed - began
         read(nodes) { [unowned self] reads in
             let overdue = Removal.Prelude(reads, due: began)
@@ -46,7 +53,7 @@ final class RemovalReader {
     }
 
     /// Reads the other nodes once one has lost its data, and adds to the ``removals``.
-    func read(_ others: [Int], after loss: FaultLedger.Loss, done: @escaping () -> Void) {
+    func read(_ others: [NodeName], after loss: FaultLedger.Loss, done: @escaping () -> Void) {
         let end = elapsed
         read(others) { [unowned self] reads in
             let removal = Removal(
@@ -62,7 +69,7 @@ final class RemovalReader {
         }
     }
 
-    private func read(_ nodes: [Int], done: @escaping ([Call]) -> Void) {
+    private func read(_ nodes: [NodeName], done: @escaping ([Call]) -> Void) {
         cluster.client.readEverywhere(keys(), among: cluster.plan.traits.canRead ? nodes : [], since: start, done: done)
     }
 }

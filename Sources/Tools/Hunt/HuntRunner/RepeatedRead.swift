@@ -4,6 +4,7 @@ import EventLoop
 import HuntModel
 import HuntStories
 import Posix
+import Supervision
 import Workload
 
 /// Reads one key at one node again and again, so that reads and writes collide inside the program.
@@ -15,7 +16,7 @@ final class RepeatedRead {
     private static let pauseAfterFailure: Duration = .milliseconds(20)
 
     private let step: ClientRequest
-    private let node: Int
+    private let node: NodeName
     private let cluster: HuntedCluster
     private let start: Instant
     private let began = MonotonicClock.now()
@@ -28,7 +29,7 @@ final class RepeatedRead {
     /// - Parameter start: the beginning of the story.
     init(
         _ step: ClientRequest,
-        at node: Int,
+        at node: NodeName,
         in cluster: HuntedCluster,
         since start: Instant,
         done: @escaping () -> Void
@@ -43,7 +44,7 @@ final class RepeatedRead {
     }
 
     var told: ToldStep {
-        ToldStep(at: began - start, "\(Self.clients) clients keep reading from \(node: nodeName(node))", .burst)
+        ToldStep(at: began - start, "\(Self.clients) clients keep reading from \(node: node)", .burst)
     }
 
     func stop() { end = began }

@@ -4,6 +4,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import Supervision
 import Workload
 
 /// Makes the requests of a story, as a ``ClientView`` directs them.
@@ -24,7 +25,7 @@ final class StoryClients {
     private var runningBursts = 0
     private var lastBurstEnd = Instant.origin
 
-    var leader: Int { view.leader }
+    var leader: NodeName { view.leader }
     var calls: [Call] { view.calls }
     var repeatedReads: [ToldStep] { readers.map(\.told) }
     private(set) var unanswered = 0
@@ -64,7 +65,7 @@ final class StoryClients {
         for reader in readers { reader.stop() }
     }
 
-    private func beginBurst(_ step: ClientRequest, at node: Int) {
+    private func beginBurst(_ step: ClientRequest, at node: NodeName) {
         if !step.isAtOnce { runningBursts += 1 }
         let timeoutStart = step.isAtOnce ? timeoutStart(of: step) : nil
         let burst = BurstPlayer(of: step, at: node, in: cluster, since: start, timeoutStart: timeoutStart) {

@@ -7,6 +7,7 @@ import HuntStories
 import Inspect
 import JSON
 import Posix
+import Supervision
 
 /// A story in the user's project, with the page and the history of a life.
 struct StoryFile {
@@ -68,7 +69,7 @@ struct StoryFile {
     }
 
     static func all(in layout: Layout) throws(Failure) -> [StoryFile] {
-        try names(in: layout).filter { $0.hasSuffix(suffix) && !$0.hasPrefix(".") }.sorted(by: NodePair.isBefore)
+        try names(in: layout).filter { $0.hasSuffix(suffix) && !$0.hasPrefix(".") }.sorted(by: String.areInNumberOrder)
             .map { StoryFile("\(folder(in: layout))/\($0)", in: layout) }
     }
 
@@ -86,7 +87,7 @@ struct StoryFile {
         return try reporting(FileInfo.ifExists(at: folder)) == nil ? [] : try reporting(Directory.list(folder))
     }
 
-    func load(roles: [String], jobs: [Int: String]) throws(Failure) -> (Story, StoryMemory) {
+    func load(roles: [String], jobs: [NodeName: String]) throws(Failure) -> (Story, StoryMemory) {
         guard try reporting(FileInfo.ifExists(at: path)) != nil else {
             throw Failure(.usage, "there is no story \(path)", advice: "Run all stories with: supervisor hunt again")
         }

@@ -6,6 +6,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import Supervision
 import Workload
 
 /// Carries out the steps of a story in a running cluster.
@@ -27,7 +28,7 @@ package final class StoryPlayer {
         case memberChange
     }
 
-    package typealias Done = (Result<(history: History, leader: Int), Failure>) -> Void
+    package typealias Done = (Result<(history: History, leader: NodeName), Failure>) -> Void
 
     private let start: Instant
     private let story: Story
@@ -45,7 +46,7 @@ package final class StoryPlayer {
     /// How many of the unconfirmed calls wait for a node to stop or to get ready.
     private var waitingForNodes = 0
     /// The node from which each trap takes its message or call, if it does not take any node's.
-    private var senders: [Int: Int] = [:]
+    private var senders: [Int: NodeName] = [:]
     /// The history before the story, and what only the player sees.
     private lazy var notes = warmUp.history
     private var runningCommands = 0
@@ -64,7 +65,7 @@ package final class StoryPlayer {
         cluster.keys(of: story, clients.calls)
     }
     private var elapsed: Duration { MonotonicClock.now() - start }
-    private var leader: Int { clients.leader }
+    private var leader: NodeName { clients.leader }
 
     /// - Parameters:
     ///   - messages: returns the messages of the life so far.
@@ -115,7 +116,7 @@ package final class StoryPlayer {
         }
         while unconfirmed == 0 {
             if let loss = faults.loss.take() {
-                let others = faults.roster.readers.filter { nodeName($0) != loss.node }
+                let others = faults.roster.readers.filter { $0 != loss.node }
                 // Nodes of another role cannot show how many copies a wipe has left.
                 let isNonReader = faults.roster.cast.ofReads != nil && others.count == faults.roster.readers.count
                 return removalReader.read(loss.isWipe && isNonReader ? [] : others, after: loss, done: stopClock())
@@ -158,7 +159,7 @@ package final class StoryPlayer {
 
     private func beginWatch() {
         let titles = cluster.profile.titles + [.busiest]
-        notes.watch = (elapsed, titles.map { ($0, $0.number(leader: leader, in: faults.roster)) })
+        notes.watch = (elapsed, titles.map { ($0, $0.node(leader: leader, in: faults.roster)) })
         // This request discards the calls so far.
         if cluster.preparation?.interceptsFileCalls == true { send(APICall(.fileCalls)) }
     }
@@ -199,7 +200,7 @@ package final class StoryPlayer {
     private func arm(_ index: Int, _ trigger: Fault.Trigger) {
         let fault = script[index]
         let title = trigger.fileCall == nil ? trigger.from : fault.titles.first.flatMap { $0 == .caller ? nil : $0 }
-        let sender = title?.number(leader: leader, in: faults.roster)
+        let sender = title?.node(leader: leader, in: faults.roster)
         guard sender.map(faults.roster.present.contains) != false else { return }
         let call = APICall(settingTrap: trap(of: index), for: trigger, of: fault.kind, from: sender)
         senders[index] = sender
@@ -297,7 +298,7 @@ package final class StoryPlayer {
     /// Reads all members, and then begins a leave or a wipe.
     private func readBeforeRemoval(_ index: Int) {
         // A hook has to hand over the writes that do not show yet, so its leave does not wait for them.
-        let node = script[index].titles.first?.number(leader: leader, in: faults.roster) ?? 0
+        let node = script[index].titles.first?.node(leader: leader, in: faults.roster) ?? .nobody
         let hasHook = script[index].kind == .leave && faults.roster.announcesLeave(of: node)
         let isCalm = faults.activeCount == 0 && script.allSatisfy { $0.trigger == nil }
         let calm = isCalm && !hasHook ? historyOfCalls : nil
@@ -357,7 +358,7 @@ package final class StoryPlayer {
         if message != nil, !planned.kind.holdsMessage { release(index) }
     }
 
-    private func run(_ command: String, at node: Int, for index: Int) {
+    private func run(_ command: String, at node: NodeName, for index: Int) {
         runningCommands += 1
         cluster.client.perform(command: command, at: node) { [unowned self] answer in
             if answer.isAcknowledged { faults.commandSucceeded(index) }

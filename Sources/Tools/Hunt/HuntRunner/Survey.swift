@@ -5,6 +5,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import Supervision
 import Workload
 
 /// Makes the requests from which ``SurveyFindings`` learns, before the first fault.
@@ -85,7 +86,7 @@ struct Survey {
             throw Failure(
                 .configuration,
                 "\(place): even without faults, the command `\(name)` (defined under `commands`) fails\n"
-                    + "\(node: nodeName(nodes[turn % nodes.count])): \(last.sentence)",
+                    + "\(node: nodes[turn % nodes.count]): \(last.sentence)",
                 advice: "Start the cluster with `supervisor up`, and try the command by hand"
             )
         }
@@ -95,9 +96,9 @@ struct Survey {
     /// it comes after all other questions.
     func readsLocally() throws(Failure) -> Bool {
         defer { cluster.cancel() }
-        func signal(_ operation: Route.Operation, allBut node: Int) throws(Failure) {
+        func signal(_ operation: Route.Operation, allBut node: NodeName) throws(Failure) {
             for other in cluster.nodes where other != node {
-                _ = try loop.wait { cluster.control.send(APICall(operation, on: "\(other)"), done: $0) }.get()
+                _ = try loop.wait { cluster.control.send(APICall(operation, on: other), done: $0) }.get()
             }
         }
         for node in cluster.client.readers {
@@ -124,7 +125,7 @@ struct Survey {
     }
 
     /// Reads a key that nobody has written. An error says something about the key only while the node serves another.
-    private mutating func surveyMissingKey(at node: Int, besides others: [Call]) throws(Failure) {
+    private mutating func surveyMissingKey(at node: NodeName, besides others: [Call]) throws(Failure) {
         let began = MonotonicClock.now()
         var errors: [Call] = []
         let reads = try attempts(for: waits.recovery) { () throws(Failure) in
@@ -139,7 +140,7 @@ struct Survey {
         do { try findings.sawMissingKey(failed, besides: others) } catch { throw cluster.failure(error) }
     }
 
-    private mutating func surveyComparison(from value: String, at leader: Int) throws(Failure) {
+    private mutating func surveyComparison(from value: String, at leader: NodeName) throws(Failure) {
         func compare(with old: String, for time: Duration) throws(Failure) -> Call {
             let calls = try attempts(for: time) { () throws(Failure) in
                 try call(.cas(from: old, to: value), key: key, at: [leader] + cluster.client.writers)
@@ -154,12 +155,12 @@ struct Survey {
     }
 
     /// Finds out which nodes take writes, and returns one of them.
-    private mutating func surveyWrites(since working: Instant) throws(Failure) -> Int {
+    private mutating func surveyWrites(since working: Instant) throws(Failure) -> NodeName {
         var writes = SurveyWrites(among: cluster.client.writers, waits)
         let began = MonotonicClock.now()
         let first = try loop.wait {
             cluster.client.callEverywhere(
-                { [(.write("v\($0)"), key)] },
+                { [(.write("v\($0.number)"), key)] },
                 among: cluster.client.writers,
                 since: start,
                 done: $0
@@ -178,7 +179,7 @@ struct Survey {
     }
 
     /// Reads until a write of the survey shows. An earlier attempt may arrive late and replace it, so more writes follow.
-    private mutating func surveyValues(writingAt writer: Int, earlier: Set<String>) throws(Failure) {
+    private mutating func surveyValues(writingAt writer: NodeName, earlier: Set<String>) throws(Failure) {
         let began = MonotonicClock.now()
         var reads: [Call] = []
         while true {
@@ -193,7 +194,7 @@ struct Survey {
     }
 
     /// Sends a few writes together, to see whether the program works on them side by side or one after the other.
-    private mutating func surveyPace(at writer: Int) throws(Failure) {
+    private mutating func surveyPace(at writer: NodeName) throws(Failure) {
         let values = (1...Self.writesAtOnce).map { OwnWrite.survey.value(writeCount + $0) }
         writeCount += values.count
         var writes: [Call] = []
@@ -210,11 +211,11 @@ struct Survey {
 
     // MARK: Requests
 
-    private func call(_ operation: ClientOperation, key: String, at nodes: [Int]) throws(Failure) -> Call {
+    private func call(_ operation: ClientOperation, key: String, at nodes: [NodeName]) throws(Failure) -> Call {
         try loop.wait { cluster.client.call(operation, key: key, trying: nodes, since: start, done: $0) }
     }
 
-    private mutating func write(at nodes: [Int]) throws(Failure) -> Call {
+    private mutating func write(at nodes: [NodeName]) throws(Failure) -> Call {
         writeCount += 1
         return try call(.write(OwnWrite.survey.value(writeCount)), key: key, at: nodes)
     }

@@ -49,7 +49,7 @@ struct ComposeMount {
         } else if let written = volume.source, !written.hasPrefix("~") {
             let path = File.absolutePath(of: written, in: source.folder)
             // `node-N` beside cluster.yaml belongs to the supervisor, so such a mount is the node's own folder.
-            let isInNodeFolder = NodeName.number(ofName: String(source.rebased(path).prefix { $0 != "/" })) != nil
+            let isInNodeFolder = NodeName(text: String(source.rebased(path).prefix { $0 != "/" })) != nil
             content = isInNodeFolder ? .volume(outlastsDown: true) : .bound(path)
             holdsData = !isInNodeFolder && isDataFolder(path, source)
             let isData = [.json, .output, .other].contains(NameHint(path)) && !volume.isReadOnly

@@ -17,7 +17,7 @@ struct FoldCheck {
 
     private func compare(_ after: [NodeSettings], with before: [NodeSettings]) throws(FoldObstacle) {
         let aliases = Dictionary(
-            uniqueKeysWithValues: after.map { ($0.number, NodeAliases(role: $0.role, hostName: $0.configuredHostName)) }
+            uniqueKeysWithValues: after.map { ($0.name, NodeAliases(role: $0.role, hostName: $0.configuredHostName)) }
         )
         for old in before {
             let position = services.firstIndex { $0.role == old.role?.name }
@@ -38,7 +38,7 @@ struct FoldCheck {
             if let key = agreements.first(where: { !$0.value })?.key {
                 throw FoldObstacle("\(name) would get a different `\(key)`")
             }
-            guard position != nil, aliases.nodes(named: name.lowercased()) != [new.number] else { continue }
+            guard position != nil, aliases.nodes(named: name.lowercased()) != [new.name] else { continue }
             throw FoldObstacle(
                 "the name \(name) would not resolve to the node with the host name \(new.configuredHostName ?? "")"
             )
@@ -47,7 +47,7 @@ struct FoldCheck {
 
     /// Returns a node's working directory without the node's name, which changes when the roles get another order.
     private static func directory(of node: NodeSettings) -> Substring {
-        node.workingDirectory.trimmingPrefix(node.name)
+        node.workingDirectory.trimmingPrefix(node.name.text)
     }
 
     private func nodes(of draft: Draft, shell: Draft.Shell) throws(FoldObstacle) -> [NodeSettings] {

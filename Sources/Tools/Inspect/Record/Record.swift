@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 // `record` collects a run in a SavedRun, and RunFile writes that into a page that opens without a server.
 //
@@ -138,7 +139,7 @@ extension SavedRun {
     /// - Parameter count: how many lines of each node at most.
     mutating func addHistory(of logs: LogFollower, last count: Int, since start: Timestamp?) throws(Failure) {
         var history = logs.history(last: count, since: start?.milliseconds ?? .min)
-        var counts: [String: Int] = [:]
+        var counts: [NodeName: Int] = [:]
         while let lines = history.next() {
             for line in lines {
                 add(line)

@@ -4,6 +4,7 @@ import ControlAPI
 import JSON
 import PageFiles
 import Posix
+import Supervision
 
 /// What happened in a mesh, as the page reads it from a saved file: documents of the control API.
 ///
@@ -44,6 +45,8 @@ package struct SavedRun {
     /// Messages that were only counted, or gone before they could be read.
     private var missed = 0
     private(set) var notes: [Sentence] = []
+    /// Returns what the status and the logs call a node. Maelstrom's tests use their own ids.
+    package var naming: (NodeName) -> String = { $0.text }
 
     package init(since start: Timestamp? = nil, isSimulated: Bool = false) {
         self.start = start.map { "\($0)" }
@@ -74,13 +77,15 @@ package struct SavedRun {
     mutating func add(_ event: ClusterEvent) {
         guard isEarlier(event.time) else { return events.append(event.json.bytes()) }
         switch event.kind {
-        case .nodeAdded, .nodeState, .mesh, .faults: earlier[event.node ?? event.kind.rawValue] = event
-        case .nodeRemoved: earlier[event.node ?? ""] = nil
+        case .nodeAdded, .nodeState, .mesh, .faults: earlier[event.node?.text ?? event.kind.rawValue] = event
+        case .nodeRemoved: earlier[event.node?.text ?? ""] = nil
         case .supervisor, .warning, .hook, .hookFailed, .value: break
         }
     }
 
-    package mutating func add(_ line: LogLine) { logLines.append(line.json.bytes()) }
+    package mutating func add(_ line: LogLine) {
+        logLines.append(line.json.adding("node", .string(naming(line.node))).bytes())
+    }
 
     package mutating func add(_ dials: [FailedDial]) {
         for dial in dials where !isEarlier(dial.time) { failedDials.append(dial.json.bytes()) }
@@ -88,7 +93,7 @@ package struct SavedRun {
 
     /// Keeps a removed node's role and its place in the network, which the status at the end no longer says.
     mutating func add(former node: NodeStatus) {
-        var place: JSONObject = ["name": .string(node.name), "public": .bool(node.isPublic)]
+        var place: JSONObject = ["name": .node(node.name), "public": .bool(node.isPublic)]
         place["label"] = node.label.map(JSONValue.string)
         place["role"] = node.role.map(JSONValue.string)
         if node.isJob { place["job"] = .bool(true) }
@@ -143,7 +148,10 @@ package struct SavedRun {
         var head: JSONObject = [
             "version": 1, "name": .string(status.name), "saved": .string("\(end)"),
             "notes": .array(notes.map { .string($0.plain) }), "config": .optional(configuration, JSONValue.string),
-            "status": status.json,
+            "status": status.json.adding(
+                "nodes",
+                .array(status.nodes.map { $0.json.adding("name", .string(naming($0.name))) })
+            ),
         ]
         head["finding"] = finding
         if isSimulated { head["simulated"] = true }

@@ -59,8 +59,8 @@ package struct SimulatedRun {
         var document = NodeMessage(
             cursor: cursor,
             time: Timestamp.text(microseconds: Self.microseconds(message.sentAt)),
-            from: NodeName.name(of: message.sender),
-            to: NodeName.name(of: message.receiver),
+            from: NodeName(message.sender).text,
+            to: NodeName(message.receiver).text,
             type: type,
             bytes: message.bytes.count,
             text: isWhole ? text : String(text.prefix { $0 != "\u{FFFD}" }),
@@ -107,7 +107,7 @@ package struct SimulatedRun {
     }
 
     private mutating func describe(_ event: inout ClusterEvent, _ node: Int, _ state: NodeState, _ deed: String) {
-        let name = NodeName.name(of: node)
+        let name = NodeName(node)
         states[node] = state
         event.node = name
         event.state = state
@@ -120,14 +120,14 @@ package struct SimulatedRun {
         // Nodes can reach each other if every partition has them on the same side.
         let sides = partitions.filter { !$0.isOneWay }.map { Set($0.far) }
         let groups = Dictionary(grouping: nodes) { node in sides.map { $0.contains(node) } }.values
-        let names = groups.map { $0.sorted().map(NodeName.name) }.sorted(on: { $0[0] }, by: NodePair.isBefore)
+        let names = groups.map { $0.sorted().map({ NodeName($0) }) }.sorted(on: { $0[0] })
         do {
             if names.count > 1 { try faults.divide(into: names, silently: true) }
             for partition in partitions where partition.isOneWay {
                 let far = Set(partition.far)
                 for sender in nodes where !far.contains(sender) {
                     for receiver in partition.far {
-                        let ends = (from: NodeName.name(of: sender), to: NodeName.name(of: receiver))
+                        let ends = (from: NodeName(sender), to: NodeName(receiver))
                         try faults.impair(from: ends.from, to: ends.to, LinkImpairment(loss: 1))
                     }
                 }
@@ -144,14 +144,13 @@ package struct SimulatedRun {
         let simulator = run.simulator
         let nodes = simulator.nodeNumbers.map { number in
             var node = NodeStatus(
-                name: NodeName.name(of: number),
-                number: number,
+                name: NodeName(number),
                 state: states[number] ?? .created,
                 port: 0,
                 isPublic: true,
                 directory: ""
             )
-            node.peers = simulator.isUp(number) ? simulator.peers(of: number).map(NodeName.name) : nil
+            node.peers = simulator.isUp(number) ? simulator.peers(of: number).map { NodeName($0).text } : nil
             node.transactions = simulator.storedCount(number)
             return node
         }

@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Supervision
 
 /// How busy the nodes are: messages a second, and shares of a processor.
 struct Activity {
@@ -33,7 +34,7 @@ struct Activity {
 
     private var counts: [String: (sent: Int, received: Int)] = [:]
     private var figures: [String: Figures] = [:]
-    private var measurements: [String: Measurement] = [:]
+    private var measurements: [NodeName: Measurement] = [:]
     private var skipped = 0
     /// Messages a second that were too many to read in time.
     private(set) var skippedPerSecond = 0.0
@@ -51,7 +52,7 @@ struct Activity {
     }
 
     /// Returns the part of a processor that a node uses, 1 for all of one; nil if unknown.
-    func processorShare(of node: String) -> Double? {
+    func processorShare(of node: NodeName) -> Double? {
         measurements[node]?.share
     }
 
@@ -96,7 +97,7 @@ struct Activity {
 
     /// Compares the processor time of each node with that of an earlier status.
     mutating func measure(_ nodes: [NodeStatus]) {
-        var newest: [String: Measurement] = [:]
+        var newest: [NodeName: Measurement] = [:]
         for node in nodes {
             guard let uptime = node.uptimeSeconds, let computed = node.cpuSeconds else { continue }
             var new = Measurement(pid: node.pid, uptime: uptime, computed: computed)

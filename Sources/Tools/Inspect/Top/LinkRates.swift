@@ -24,18 +24,18 @@ struct LinkRates {
         // A new daemon has a lower uptime.
         let before = last.flatMap { $0.uptime <= uptime ? $0 : nil }
         if let before, uptime - before.uptime < Self.minSeconds { return }
-        let traffic: [String: PeerTraffic] = status.nodes.reduce(into: [:]) { $0[$1.name] = $1.traffic }
+        let traffic: [String: PeerTraffic] = status.nodes.reduce(into: [:]) { $0[$1.name.text] = $1.traffic }
         links = []
         for node in status.nodes {
             guard let own = node.traffic else { continue }
             for peer in own.peers where own[peer].sent > 0 {
                 let sent = own[peer].sent
                 let rate = before.flatMap { before -> Int? in
-                    guard let earlier = before.traffic[node.name]?[peer].sent, earlier <= sent else { return nil }
+                    guard let earlier = before.traffic[node.name.text]?[peer].sent, earlier <= sent else { return nil }
                     return Int(Double(sent - earlier) / (uptime - before.uptime))
                 }
-                let received = traffic[peer]?[node.name].received
-                links.append(Link(from: node.name, to: peer, sent: sent, received: received, bytesPerSecond: rate))
+                let received = traffic[peer]?[node.name.text].received
+                links.append(Link(from: node.name.text, to: peer, sent: sent, received: received, bytesPerSecond: rate))
             }
         }
         links.sort { $0.sent > $1.sent }

@@ -3,6 +3,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
+import Supervision
 
 // TopSession runs the loop of `top`: it applies news and keys to the state, and draws the state.
 //
@@ -165,7 +166,7 @@ private final class TopSession {
 /// Follows the log of the node that is chosen in `top`.
 private final class ChosenLog {
     private let layout: Layout
-    private var node: String?
+    private var node: NodeName?
     private var follower: LogFollower?
 
     init(_ layout: Layout) {
@@ -195,7 +196,7 @@ private final class ChosenLog {
         }
     }
 
-    private func begin(_ node: String, _ state: inout TopState) throws(SystemCallError) -> LogFollower {
+    private func begin(_ node: NodeName, _ state: inout TopState) throws(SystemCallError) -> LogFollower {
         let follower = try LogFollower(layout, nodes: [node])
         try follower.follow()
         var history = follower.history(last: TopState.maxLines, since: .min)

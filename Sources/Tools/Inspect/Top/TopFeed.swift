@@ -3,6 +3,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
+import Supervision
 
 /// The connections of `top` to the daemon: subscriptions to events and messages, and the requests under way.
 ///
@@ -25,7 +26,7 @@ final class TopFeed {
 
     private struct Operation {
         let operation: Route.Operation
-        let node: String
+        let node: NodeName
         let request: PendingRequest
     }
 
@@ -87,7 +88,7 @@ final class TopFeed {
     }
 
     /// Requests an operation on a node; the notice in `state` tells how it goes.
-    func perform(_ operation: Route.Operation, on node: String, _ state: inout TopState) {
+    func perform(_ operation: Route.Operation, on node: NodeName, _ state: inout TopState) {
         do throws(Failure) {
             let request = try PendingRequest(APICall(operation, on: node), to: layout, waiter)
             operations.append(Operation(operation: operation, node: node, request: request))

@@ -174,10 +174,10 @@ struct TopScreen {
     }
 
     private func row(of node: NodeStatus, peak: Double) -> [Table.Cell] {
-        let messages = state.activity.messages(of: node.name)
+        let messages = state.activity.messages(of: node.name.text)
         let share = state.activity.processorShare(of: node.name)
         let first = [
-            Table.Cell(node.name, .strong),
+            Table.Cell(node.name.text, .strong),
             Table.Cell(node.label ?? node.role ?? ""),
             // Wide enough for most states, so that a change moves no column.
             Table.Cell(node.stateWord.leftAligned(in: 8), node.isDone ? .good : node.state.tone),
@@ -223,7 +223,7 @@ struct TopScreen {
     // MARK: Messages and logs
 
     private func divider(_ shown: Range<Int>) -> String {
-        let name = labels.label(of: chosen?.name ?? "")
+        let name = chosen.map { labels.label(of: $0.name) } ?? ""
         let title =
             switch state.pane {
             case .messages: "messages"
@@ -262,7 +262,7 @@ struct TopScreen {
     }
 
     private func links(_ rows: Int) -> [String] {
-        let names = Set(nodes.map(\.name))
+        let names = Set(nodes.map(\.name.text))
         let links = state.links.links.filter { names.contains($0.from) || names.contains($0.to) }
         guard let most = links.first?.sent else { return [style(.faint, hasCounts ? "none yet" : "not counted")] }
         var table = Table([
@@ -272,8 +272,8 @@ struct TopScreen {
         let shown = links.prefix(links.count < rows ? rows : max(1, rows - 2))
         for link in shown {
             table.append([
-                Table.Cell(labels.label(of: link.from), .of(node: link.from)),
-                Table.Cell(labels.label(of: link.to), .of(node: link.to)),
+                Table.Cell(labels.label(ofPeer: link.from), .of(node: link.from)),
+                Table.Cell(labels.label(ofPeer: link.to), .of(node: link.to)),
                 bytes(link.bytesPerSecond), bytes(link.sent), bytes(link.received),
                 Table.Cell(String(repeating: "■", count: link.sent * Self.longestBar / most), .cyan),
             ])
@@ -283,9 +283,9 @@ struct TopScreen {
     }
 
     private func messages(_ rows: Int) -> [String] {
-        let names = Set(nodes.map(\.name))
+        let names = Set(nodes.map(\.name.text))
         func passes(_ message: NodeMessage) -> Bool {
-            if state.pane == .messagesOfChosenNode { return [message.from, message.to].contains(chosen?.name) }
+            if state.pane == .messagesOfChosenNode { return [message.from, message.to].contains(chosen?.name.text) }
             return state.filter.isEmpty || names.contains(message.from) || names.contains(message.to)
         }
         let sent = state.messages.filter(passes).suffix(max(rows, Self.formattedMessages))

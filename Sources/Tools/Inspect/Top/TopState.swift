@@ -30,7 +30,7 @@ struct TopState {
     /// What a key asks for beyond a change of the picture.
     enum Command: Equatable {
         case quit
-        case perform(Route.Operation, node: String)
+        case perform(Route.Operation, node: NodeName)
     }
 
     struct Notice: Equatable {
@@ -67,7 +67,7 @@ struct TopState {
     private(set) var isTypingFilter = false
     private(set) var showsHelp = false
     var notice: Notice?
-    private var chosenName: String?
+    private var chosenName: NodeName?
 
     init(_ status: ClusterStatus, at now: Instant) {
         self.status = status
@@ -82,12 +82,12 @@ struct TopState {
     /// The nodes that pass the filter, in the chosen order.
     var nodes: [NodeStatus] {
         let shown = status.nodes.filter { node in
-            filter.isEmpty || node.name.contains(filter) || node.stateWord.contains(filter)
+            filter.isEmpty || node.name.text.contains(filter) || node.stateWord.contains(filter)
                 || node.role?.contains(filter) == true || node.label?.contains(filter) == true
         }
         if order == .number { return shown }
         return shown.map { (figure: figure(of: $0), node: $0) }
-            .sorted(on: { ($0.figure, -$0.node.number) }, by: >).map(\.node)
+            .sorted(on: { ($0.figure, -$0.node.name.number) }, by: >).map(\.node)
     }
 
     private func figure(of node: NodeStatus) -> Double {
@@ -95,7 +95,7 @@ struct TopState {
         case .number: 0
         case .state: Double(-node.state.urgency)
         case .peers: Double(node.peers?.count ?? -1)
-        case .messages: activity.messages(of: node.name)?.messages ?? -1
+        case .messages: activity.messages(of: node.name.text)?.messages ?? -1
         case .bytes: node.traffic.map { Double($0.total.sent + $0.total.received) } ?? -1
         case .processor: activity.processorShare(of: node.name) ?? -1
         case .memory: Double(node.memoryBytes ?? -1)

@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import Hashing
 import Posix
+import Supervision
 
 /// Reads every transaction of the mesh once, although nodes restart, lose their pools or are removed.
 ///
@@ -21,9 +22,9 @@ struct MeshReader {
     private let layout: Layout
     private let waiter: DaemonWaiter
     /// The node that the user has asked for; nil for any, and once that node is removed.
-    private var requestedNode: String?
+    private var requestedNode: NodeName?
     /// The node of the latest response; nil before the first one.
-    private var currentNode: String?
+    private var currentNode: NodeName?
     /// The cursor of the last transaction from that node; nil to start with the first.
     private var cursor: String?
     private var seen: Set<Digest256> = []
@@ -33,7 +34,7 @@ struct MeshReader {
     /// - Parameters:
     ///   - last: how many of the newest transactions to start with; nil for all.
     ///   - match: the JSON object whose fields the transactions must have.
-    init(from node: String?, last: Int?, match: String?, _ invocation: Invocation) throws(Failure) {
+    init(from node: NodeName?, last: Int?, match: String?, _ invocation: Invocation) throws(Failure) {
         self.last = last
         self.match = match
         self.invocation = invocation
@@ -143,7 +144,7 @@ struct MeshReader {
     }
 
     /// Returns whether another ready node has more transactions. This one may be cut off, or its disk may be full.
-    private func isBehind(_ name: String) -> Bool {
+    private func isBehind(_ name: NodeName) -> Bool {
         // Ignore an error: if the daemon is gone, the response ends too.
         guard let nodes = try? status().nodes, let own = nodes.first(where: { $0.name == name })?.transactions else {
             return false

@@ -4,6 +4,7 @@ import ControlAPI
 import Gossip
 import JSON
 import Posix
+import Supervision
 
 // `transactions` prints what the built-in nodes have stored.
 //
@@ -82,21 +83,22 @@ enum Transactions {
         try show(id, of: name, invocation)
     }
 
-    private static func show(_ id: String, of node: String?, _ invocation: Invocation) throws(Failure) {
+    private static func show(_ id: String, of node: NodeName?, _ invocation: Invocation) throws(Failure) {
         guard id.utf8.count == 64, id.allSatisfy(\.isHexDigit) else {
             throw .usage(
                 "\"\(id)\" is not the id of a transaction; an id has 64 hexadecimal digits",
                 of: invocation.verb
             )
         }
-        let call = APICall(.transaction, on: id) { $0.node = node }
+        let call = APICall(.transaction, on: id) { $0.node = node?.text }
         let text = try ControlClient(invocation).request(call, lacking: "not all nodes have answered").dropLast()
         var output: [UInt8] = []
         if invocation.wantsJSON { output += text } else { text.withUnsafeBytes { appendForSend($0, to: &output) } }
         try print(output + [UInt8(ascii: "\n")], invocation.console)
     }
 
-    private static func list(last count: Int, of node: String?, follows: Bool, _ invocation: Invocation) throws(Failure)
+    private static func list(last count: Int, of node: NodeName?, follows: Bool, _ invocation: Invocation)
+        throws(Failure)
     {
         let filter = invocation.arguments[match]
         let printAll = { (entries: [FeedEntry]) throws(Failure) in try print(entries, invocation) }

@@ -48,7 +48,7 @@ final class GossipDialect: Dialect {
     func text(of call: Call, at node: NodeSettings) -> Sentence {
         let request: Sentence =
             call.isRead ? "a read of \(node.name)/transactions.json" : "a TRANSACTION to \(node: node.name)"
-        guard node.workingDirectory != node.name else { return request }
+        guard node.workingDirectory != node.name.text else { return request }
         return "\(request) (its pool is read in its own folder, not in its `directory`)"
     }
 

@@ -28,7 +28,7 @@ struct ProgramDialect: Dialect {
     func send(_ request: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
         let job = ClientPool.Job(
             message: ClientMessage(request.operation, key: request.key, needs),
-            node: request.node.number,
+            node: request.node.name,
             timeout: plan.timeout + client.extraTime + exchange.manner.extraTime,
             exchange: exchange
         ) { prepare, ended in
@@ -39,7 +39,7 @@ struct ProgramDialect: Dialect {
             return client.start(
                 command,
                 variables,
-                on: request.node.number,
+                on: request.node.name,
                 timeout: nil,
                 prepare: prepare,
                 done: ended

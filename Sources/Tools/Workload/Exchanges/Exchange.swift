@@ -2,6 +2,7 @@ import ControlAPI
 import HuntModel
 import Basics
 import EventLoop
+import Supervision
 
 /// How a client treats its requests, where that differs from the usual.
 package struct ClientManner {
@@ -40,7 +41,7 @@ package final class Exchange {
     /// The whole lines or the message that neither `yes` nor `no` matches.
     var unmatchedText: String?
     /// The node to which the request was redirected last.
-    var redirectedTo: Int?
+    var redirectedTo: NodeName?
     /// Gets the chance to finish with what has come, when the time is over.
     var timedOut: (() -> Void)?
     private var done: ((NodeAnswer) -> Void)?

@@ -72,7 +72,7 @@ struct RedirectionTargets {
             // With separate hosts, `localhost` is the node that has answered.
             let isAtHost =
                 isLocal
-                ? loopback.hosts == nil || node.number == origin.port.node : [node.host, node.name].contains(host)
+                ? loopback.hosts == nil || node.name == origin.port.node : [node.host, node.name.text].contains(host)
             return isAtHost && node.listeningPorts.contains(port)
         }
         return node.map { (NodePort(port, of: $0, loopback), (target.hasPrefix("/") ? "" : "/") + target) }

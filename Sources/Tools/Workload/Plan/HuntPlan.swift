@@ -16,7 +16,9 @@ package struct HuntPlan {
         guard let maelstrom = cluster.maelstrom else { return plan }
         let workload = maelstrom.makeWorkload(.story)
         plan.dialect = MaelstromDialect(workload, latency: maelstrom.latency)
-        (plan.keep, plan.faults, plan.nameInMessages) = (workload.checker, workload.usualFaults, maelstrom.id(of: 1))
+        (plan.keep, plan.faults, plan.nameInMessages) = (
+            workload.checker, workload.usualFaults, maelstrom.id(of: .first)
+        )
         // Maelstrom's nodes keep no files, so they take no snapshots and survive no reboot.
         plan.volume = 0
         plan.maxDown = 1
@@ -87,7 +89,7 @@ package struct HuntPlan {
 
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.
     package func legend(_ labels: NodeLabels) -> String? {
-        let firstNode = labels.label(of: NodeName.name(of: 1))
+        let firstNode = labels.label(of: NodeName.first)
         let alias = nameInMessages.map { "\(firstNode) is called \($0) in the messages that the nodes exchange" }
         let parts = [alias, traits.legend].compactMap(\.self)
         guard !parts.isEmpty else { return nil }

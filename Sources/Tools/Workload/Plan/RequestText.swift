@@ -16,7 +16,7 @@ struct RequestText {
     /// Returns the values of all placeholders by name.
     static func values(of operation: ClientOperation, key: String, node: NodeSettings, port: Int) -> [String: String] {
         var values = [
-            "host": node.host, "port": String(port), "name": node.name, "number": String(node.number),
+            "host": node.host, "port": String(port), "name": node.name.text, "number": String(node.name.number),
             "address": node.address,
         ]
         for case (let name, let text?) in [

@@ -12,7 +12,7 @@ package final class ClientPool {
     /// A request for a process of one node.
     struct Job {
         let message: ClientMessage
-        let node: Int
+        let node: NodeName
         let timeout: Duration
         let exchange: Exchange
         let launch: ClientProcess.Launch
@@ -20,7 +20,7 @@ package final class ClientPool {
 
     private final class Member {
         let process: ClientProcess
-        let node: Int
+        let node: NodeName
         /// Nil once the process has answered.
         var startedAt: Instant? = MonotonicClock.now()
         var job: Job?
@@ -70,7 +70,7 @@ package final class ClientPool {
     }
 
     /// Kills the processes of a node, or of all nodes.
-    func end(of node: Int? = nil) {
+    func end(of node: NodeName? = nil) {
         waiting.removeAll(where: \.exchange.isOver)
         for member in members where member.node == node ?? member.node {
             remove(member)?.exchange.fail("the node has left")
@@ -144,7 +144,7 @@ package final class ClientPool {
     }
 
     /// The other processes of the node have probably lost their connections too.
-    private func failed(at node: Int) {
+    private func failed(at node: NodeName) {
         guard replacesAfterFailure else { return }
         for member in members where member.node == node && member.job == nil { remove(member) }
     }
@@ -176,7 +176,7 @@ package final class ClientPool {
     private func remove(_ member: Member) -> Job? {
         members.removeAll { $0 === member }
         let lines = member.process.kill().suffix(Self.maxErrorLines)
-        errorLines += lines.map { (NodeName.name(of: member.node), String($0.prefix(Self.maxLineLength))) }
+        errorLines += lines.map { (member.node.text, String($0.prefix(Self.maxLineLength))) }
         errorLines = errorLines.suffix(Self.maxErrorLines)
         if !waiting.isEmpty { timer.set(after: .zero) }
         return member.job.take()

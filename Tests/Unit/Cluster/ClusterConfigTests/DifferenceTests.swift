@@ -31,12 +31,12 @@ import Testing
 
     @Test func runsOfNodesAreNamedByTheirEnds() {
         #expect(
-            NodeName.text(of: [1, 2, 3, 5, 6, 10].map(NodeName.name)) == "node-1 to node-3, node-5, node-6 and node-10"
+            NodeName.text(of: [1, 2, 3, 5, 6, 10]) == "node-1 to node-3, node-5, node-6 and node-10"
         )
     }
 
     @Test func onlyALongCommandHasRanges() {
-        #expect(NodeName.operands(for: (2...4).map(NodeName.name)) == "node-2 node-3 node-4")
-        #expect(NodeName.operands(for: ([2] + (4...1_000)).map(NodeName.name)) == "node-2 4-1000")
+        #expect(NodeName.operands(for: (2...4).map { NodeName($0) }, naming: \.text) == "node-2 node-3 node-4")
+        #expect(NodeName.operands(for: ([2] + (4...1_000)).map { NodeName($0) }, naming: \.text) == "node-2 4-1000")
     }
 }

@@ -1,6 +1,7 @@
 import Basics
 
 @testable import ClusterConfig
+import Supervision
 import Testing
 
 @Suite("The node template")
@@ -37,7 +38,7 @@ struct NodeTemplateTests {
         let template = try NodeTemplate(files: DefaultTemplate.files)
         #expect(template.outputPaths == [".env", "known-peers.json", "transactions.json"])
         for number in 1...3 {
-            let folder = try template.render(plan.node(number).values(among: (1...3).map(plan.node)))
+            let folder = try template.render(plan.node(NodeName(number)).values(among: (1...3).map(plan.node)))
             #expect(folder.map(\.path) == template.outputPaths.sorted())
             let settings = DotEnv(folder[0].contents)
             #expect(settings["PORT"] == "400\(number)")

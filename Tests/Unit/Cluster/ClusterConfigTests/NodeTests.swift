@@ -7,7 +7,7 @@ struct NodeTests {
     @Test func nodesHaveANameAPortAndAnAddressByTheirNumber() throws {
         let plan = try plan("worker: {env: {A: w, B: w}}\noverrides: {node-5: {websocket: false, env: {B: o, C: o}}}")
         let node = plan.node(4)
-        #expect(node.number == 4)
+        #expect(node.name == 4)
         #expect(node.name == "node-4")
         #expect(node.port == 4004)
         #expect(node.address == "ws://localhost:4004")
@@ -32,7 +32,7 @@ struct NodeTests {
     }
 
     @Test(arguments: 1...3)
-    func nodesKnow1And3ByDefault(number: Int) {
+    func nodesKnow1And3ByDefault(number: NodeName) {
         #expect(
             ClusterPlan().knownPeers(of: number, existing: 1...3) == ["ws://localhost:4001", "ws://localhost:4003"]
         )
@@ -42,11 +42,12 @@ struct NodeTests {
         arguments: [
             (2, [1, 2], [1]), (1, [1, 2], [1, 2]), (1, [1], [1]), (7, [2, 4, 5, 7], [2, 4]), (2, [2, 4, 5], [4, 5]),
             (9, [9], []), (3, [], []), (2, [3, 2, 1], [1, 3]),
-        ] as [(Int, [Int], [Int])]
+        ] as [(NodeName, [NodeName], [NodeName])]
     )
-    func nodesKnowTheKnownPeersThatExistElseTheLowestOthers(number: Int, existing: [Int], known: [Int]) {
+    func nodesKnowTheKnownPeersThatExistElseTheLowestOthers(number: NodeName, existing: [NodeName], known: [NodeName]) {
         #expect(
-            ClusterPlan().knownPeers(of: number, existing: existing) == known.map { "ws://localhost:\(4000 + $0)" }
+            ClusterPlan().knownPeers(of: number, existing: existing)
+                == known.map { "ws://localhost:\(4000 + $0.number)" }
         )
     }
 
@@ -65,10 +66,10 @@ struct NodeTests {
         arguments: [
             ("node-3", 3), ("3", 3), ("node-1000", 1000), ("node-1001", nil), ("0", nil), ("node-0", nil), ("-1", nil),
             ("+1", nil), ("03", nil), ("node-03", nil), ("node-", nil), ("", nil), ("Node-3", nil), ("node-3 ", nil),
-        ] as [(String, Int?)]
+        ] as [(String, NodeName?)]
     )
-    func nodesAreNamedByNumberOrName(text: String, number: Int?) {
-        #expect(NodeName.number(in: text) == number)
+    func nodesAreNamedByNumberOrName(text: String, number: NodeName?) {
+        #expect(NodeName(typed: text) == number)
     }
 
     @Test func nodesGetTheLowestNumbersThatAreFree() {

@@ -56,7 +56,7 @@ struct ServiceKeyTests {
         #expect(try plan(first.yaml) == first)
         #expect(first.node(4).published == [8005: 80, 9001: 90] && first.pagePort == 3999)
         #expect(first.node(1).workingDirectory == "node-1" && first.node(4).configuredHostName == "web2")
-        #expect(first.knownNumbers(of: 1, existing: [1, 2]) == [1])
+        #expect(first.knownNodes(of: 1, existing: [1, 2]) == [1])
     }
 
     @Test(arguments: [

@@ -9,7 +9,6 @@ import Testing
 @Suite struct ClusterRecordTests {
     private static func node(_ number: Int, _ intent: LifecycleRecord.Intent) -> NodeRecord {
         NodeRecord(
-            number: number,
             name: "node-\(number)",
             port: 4000 + number,
             isPrivateByRequest: number.isMultiple(of: 2),

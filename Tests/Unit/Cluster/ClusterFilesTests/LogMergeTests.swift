@@ -1,11 +1,12 @@
 import Posix
+import Supervision
 import TestSupport
 import Testing
 
 @testable import ClusterFiles
 
 @Suite struct LogMergeTests {
-    private func lines(_ node: String, _ text: String) -> [LogLine] {
+    private func lines(_ node: NodeName, _ text: String) -> [LogLine] {
         var splitter = LineSplitter(node: node)
         return splitter.take(Array(text.utf8)) + splitter.finish()
     }
@@ -46,7 +47,7 @@ import Testing
             }
             #expect(lines.count == 15_000)
             #expect(zip(lines, lines.dropFirst()).allSatisfy { $0.milliseconds <= $1.milliseconds })
-            for node in ["node-1", "node-2", "node-3"] {
+            for node in NodeName.upTo(3) {
                 let numbers = lines.filter { $0.node == node }.compactMap {
                     $0.text.split(separator: " ").last.flatMap { Int($0) }
                 }

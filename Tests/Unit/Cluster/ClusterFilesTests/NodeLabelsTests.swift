@@ -2,6 +2,7 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @Suite struct NodeLabelsTests {
@@ -10,7 +11,7 @@ import Testing
     private static func labels(_ roles: String..., hosts: [Int: String] = [:]) -> NodeLabels {
         let nodes = zip(1..., roles).map { number, role in
             let index = roles.prefix(number).count { $0 == role }
-            return (number, NodeAliases(role: NodeRole(role, index: index), hostName: hosts[number]))
+            return (NodeName(number), NodeAliases(role: NodeRole(role, index: index), hostName: hosts[number]))
         }
         return NodeLabels(Dictionary(uniqueKeysWithValues: nodes))
     }
@@ -37,10 +38,10 @@ import Testing
         ([1, 2, 3, 5, 7, 9, 11, 13], "db, web-1, web-2, web-4, web-6 and 3 more"),
     ])
     func aListWithARangeHasASingleAnd(numbers: [Int], expected: String) {
-        let webs = (2...13).map { ($0, NodeAliases(role: NodeRole("web", index: $0 - 1), hostName: nil)) }
-        let db = (1, NodeAliases(role: NodeRole("db", index: 1), hostName: nil))
+        let webs = (2...13).map { (NodeName($0), NodeAliases(role: NodeRole("web", index: $0 - 1), hostName: nil)) }
+        let db = (NodeName.first, NodeAliases(role: NodeRole("db", index: 1), hostName: nil))
         let labels = NodeLabels(Dictionary(uniqueKeysWithValues: [db] + webs))
-        let names = numbers.map(NodeName.name)
+        let names = numbers.map { NodeName($0) }
         #expect(labels.text(of: names) == expected)
     }
 
@@ -50,7 +51,7 @@ import Testing
 
     @Test func adviceUsesLabelsOnlyIfItIsGivenThem() {
         let nodes = [1, 3].map {
-            NodeStatus(name: "node-\($0)", number: $0, state: .ready, port: 4000 + $0, isPublic: true, directory: "/x")
+            NodeStatus(name: "node-\($0)", state: .ready, port: 4000 + $0, isPublic: true, directory: "/x")
         }
         #expect(Advice.start(nodes).offered("Type") == "Type: supervisor start node-1 node-3")
         #expect(
@@ -60,7 +61,7 @@ import Testing
     }
 
     @Test func aSentenceHasRangesOnlyInItsPlainText() {
-        let names = ["node-1", "node-2", "node-3"]
+        let names = NodeName.upTo(3)
         let sentence: Sentence = "\(nodes: names) wait for: supervisor start \(operands: ["node-1", "node-3"])"
         #expect(sentence.plain == "node-1 to node-3 wait for: supervisor start node-1 node-3")
         #expect(sentence.text(with: shop) == "db, web-1 and web-2 wait for: supervisor start db web-2")

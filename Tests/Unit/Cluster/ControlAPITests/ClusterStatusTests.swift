@@ -1,12 +1,12 @@
 import ControlAPI
 import JSON
+import TestSupport
 import Testing
 
 @Suite struct ClusterStatusTests {
     private func node(_ number: Int) -> NodeStatus {
         NodeStatus(
             name: "node-\(number)",
-            number: number,
             state: .ready,
             port: 4000 + number,
             isPublic: true,

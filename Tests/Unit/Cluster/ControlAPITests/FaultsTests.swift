@@ -1,5 +1,7 @@
 import ControlAPI
 import JSON
+import Supervision
+import TestSupport
 import Testing
 
 @Suite struct FaultsTests {
@@ -62,12 +64,12 @@ import Testing
     }
 
     @Test(arguments: [
-        ([["node-1", "node-2"], ["node-3"]], "", "1,2,4 | 3"), ([["node-1"], ["node-2"]], "", "1 | 2,4"),
+        ([["node-1", "node-2"], ["node-3"]], nil, "1,2,4 | 3"), ([["node-1"], ["node-2"]], nil, "1 | 2,4"),
         ([["node-1", "node-2"], ["node-3"]], "node-3", "1,2 | 3,4"),
-        ([["node-4"], ["node-1", "node-2"]], "", "4 | 1,2"),
-        ([], "", ""),
+        ([["node-4"], ["node-1", "node-2"]], nil, "4 | 1,2"),
+        ([], nil, ""),
     ])
-    func aNewNodeJoinsItsRoleOrTheLargestGroup(groups: [[String]], ofSameRole: String, expected: String) throws {
+    func aNewNodeJoinsItsRoleOrTheLargestGroup(groups: [[NodeName]], ofSameRole: NodeName?, expected: String) throws {
         var faults = Faults()
         try faults.divide(into: groups)
         faults.assignGroup(to: "node-4") { $0 == ofSameRole }
@@ -221,7 +223,7 @@ import Testing
         var faults = Faults()
         try faults.divide(into: [["node-1", "node-2"], ["node-3"]])
         try faults.impair(from: "node-1", to: "node-2", Self.bad)
-        let nodes: [(name: String, address: String?)] = [
+        let nodes: [(name: NodeName, address: String?)] = [
             ("node-1", "a"), ("node-2", "b"), ("node-3", nil), ("node-4", "d"),
         ]
         let first = faults.faults(of: "node-1", among: nodes)

@@ -1,5 +1,6 @@
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @Suite struct LinkMessageTests {
@@ -91,7 +92,7 @@ import Testing
             state: .backoff
         )
         #expect(try ClusterEvent(parsing: state.json.bytes(.compact)) == state)
-        let groups = [["node-1"], ["node-2", "node-3"]]
+        let groups: [[NodeName]] = [["node-1"], ["node-2", "node-3"]]
         let faults = ClusterEvent(cursor: 5, time: event.time, kind: .faults, message: "set", partition: groups)
         #expect(try ClusterEvent(parsing: faults.json.bytes(.compact)) == faults)
     }

@@ -1,4 +1,5 @@
 import JSON
+import TestSupport
 import Testing
 
 @testable import APIDescription
@@ -45,7 +46,7 @@ import Testing
         mesh.isUndecided = true
         mesh.lostLinks = [NodePair("node-1", "node-2")]
         mesh.crashLoops = ["node-1": CrashLoop(crashes: 2, uptime: .seconds(1))]
-        var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
+        var node = NodeStatus(name: "node-1", state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true
         node.lastRunLogStart = 80
         node.catchingUpTo = 9
@@ -100,7 +101,7 @@ import Testing
             wave: Wave(of: "v1", from: "node-1", sentMilliseconds: 1)
         )
         let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
-        var names = NodeNames([], takenBack: ["node-1"], restarted: ["node-2"], keptPools: [keptPool])
+        var names = AffectedNodes([], takenBack: ["node-1"], restarted: ["node-2"], keptPools: [keptPool])
         names.notes = [labelled]
         names.skippedJobs = ["seed"]
         var down = DownResult(stopped: [], left: [])

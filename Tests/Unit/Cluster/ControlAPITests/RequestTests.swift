@@ -1,4 +1,5 @@
 import ControlAPI
+import TestSupport
 import Testing
 
 @Suite struct RequestTests {
@@ -27,7 +28,7 @@ import Testing
         #expect(try DownRequest(parsing: DownRequest(keep: true).json.bytes(.compact)).keep)
         let result = DownResult(stopped: ["node-1"], left: ["/x/node-9: not made by the supervisor"])
         #expect(try DownResult(parsing: result.json.bytes(.compact)) == result)
-        #expect(try NodeNames(parsing: NodeNames(["node-1"]).json.bytes(.compact)).names == ["node-1"])
+        #expect(try AffectedNodes(parsing: AffectedNodes(["node-1"]).json.bytes(.compact)).names == ["node-1"])
     }
 
     @Test(arguments: APIError.Code.allCases)

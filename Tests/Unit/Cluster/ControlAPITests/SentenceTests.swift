@@ -1,4 +1,5 @@
 import JSON
+import TestSupport
 import Testing
 
 @testable import ControlAPI
@@ -52,7 +53,7 @@ import Testing
     @Test func eachNodeCanBeReplacedButAQuotationCannot() {
         let nodes = Sentence.few((1...7).map { .node("node-\($0)") })
         let sentence = ("\(nodes) say\n\("node-1")" as Sentence).onOneLine
-        let replaced = sentence.replacingNodes { Sentence($0.uppercased()) }
+        let replaced = sentence.replacingNodes { Sentence($0.text.uppercased()) }
         #expect(replaced.plain == #"NODE-1, NODE-2, NODE-3, NODE-4, NODE-5 and 2 more say\nnode-1"#)
     }
 

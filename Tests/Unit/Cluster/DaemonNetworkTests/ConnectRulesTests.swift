@@ -9,7 +9,7 @@ import Testing
 
     private mutating func dial(_ from: Int, _ to: Int, cut: LinkCut? = nil, ready: Int? = nil) -> ConnectRules.FirstStep
     {
-        rules.connectCalled(from: "node-\(from)", to: "node-\(to)", cut: cut) { $0 != "node-\(ready ?? 0)" }
+        rules.connectCalled(from: "node-\(from)", to: "node-\(to)", cut: cut) { $0.number != ready }
     }
 
     @Test(arguments: MeshPolicy.StartOrder.allCases) mutating func aCutDecidesAlone(start: MeshPolicy.StartOrder) {

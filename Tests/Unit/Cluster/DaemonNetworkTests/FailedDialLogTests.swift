@@ -1,5 +1,6 @@
 import ControlAPI
 import Posix
+import Supervision
 import Testing
 
 @testable import DaemonNetwork
@@ -7,7 +8,7 @@ import Testing
 @Suite struct FailedDialLogTests {
     private var failures = FailedDialLog()
 
-    private mutating func refuse(from node: Int, atMillisecond time: Int) {
+    private mutating func refuse(from node: NodeName, atMillisecond time: Int) {
         failures.add(.refused, from: node, to: 1, at: .ipv4(0x7F00_0001, port: 4001), microseconds: Int64(time) * 1_000)
     }
 

@@ -22,16 +22,16 @@ import Testing
 
     private func nodes(_ yaml: String, _ nodes: (NodeState, Membership)...) throws -> [Fake] {
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
-        return nodes.enumerated().map { Fake(wanted: plan.node($0 + 1), state: $1.0, membership: $1.1) }
+        return nodes.enumerated().map { Fake(wanted: plan.node(NodeName($0 + 1)), state: $1.0, membership: $1.1) }
     }
 
     private func lastStarts(_ nodes: [Fake]) -> Bool {
         if case .start = Admission(nodes: nodes).decision(on: nodes[nodes.count - 1]) { true } else { false }
     }
 
-    private func hook(_ nodes: [Fake], failed: [String] = []) -> String? {
+    private func hook(_ nodes: [Fake], failed: [NodeName] = []) -> String? {
         Admission(nodes: nodes).nextHook(failed: failed).map { hook, node, admitted in
-            "\(hook.rawValue) in \(node.wanted.number) for \(admitted.map(\.wanted.number))"
+            "\(hook.rawValue) in \(node.wanted.name) for \(admitted.map(\.wanted.name.number))"
         }
     }
 

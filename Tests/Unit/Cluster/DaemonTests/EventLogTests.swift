@@ -1,6 +1,7 @@
 import ControlAPI
 import Foundation
 import Posix
+import Supervision
 import Testing
 
 @testable import ClusterFiles
@@ -35,7 +36,7 @@ import Testing
 
     @Test func eventsGetTheLabelsOfTheEndOfTheirTurn() throws {
         try withPath { path in
-            var entries = ["node-1": (label: "web", role: "web")]
+            var entries = [NodeName.first: (label: "web", role: "web")]
             let log = EventLog(path) { NodeLabels(entries: entries, misnamedHosts: [:]) }
             log.record(.nodeAdded, node: "node-1", message: "\(node: "node-1"): created")
             entries["node-1"]?.label = "web-1"

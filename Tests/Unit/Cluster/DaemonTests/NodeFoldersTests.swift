@@ -1,6 +1,7 @@
 import ClusterConfig
 import Glibc
 import Posix
+import Supervision
 import Testing
 
 @testable import ClusterFiles
@@ -186,7 +187,7 @@ import Testing
 
 extension NodeFolders {
     /// Installs what has changed, and returns the paths.
-    fileprivate func update(_ name: String, to files: [NodeFile]) throws -> [String] {
+    fileprivate func update(_ name: NodeName, to files: [NodeFile]) throws -> [String] {
         let changes = try FileChanges(in: layout.nodePath(name), to: files) { _ in files }.edited
         try InstalledFiles.install(changes, in: layout.nodePath(name))
         return changes.map(\.path)

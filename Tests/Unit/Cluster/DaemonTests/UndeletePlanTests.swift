@@ -8,7 +8,6 @@ import Testing
 @Suite struct UndeletePlanTests {
     private func node(_ number: Int, _ id: String, _ role: String? = nil, index: Int = 1) -> NodeRecord {
         var node = NodeRecord(
-            number: number,
             name: "node-\(number)",
             port: 4_000 + number,
             isPrivateByRequest: false,
@@ -36,7 +35,7 @@ import Testing
 
     @Test func aLargerNewClusterGivesWayAsAWhole() {
         let result = plan(.down, of: [1], from: [node(1, "old")], into: [node(1, "a"), node(2, "b")])
-        #expect(result.displaced.map(\.number) == [1, 2])
+        #expect(result.displaced.map(\.name) == [1, 2])
         #expect(result.next.nodes.map(\.folder) == [.id("old")] && result.next.nodes[0].intent == .stopped)
     }
 
@@ -49,12 +48,12 @@ import Testing
     @Test func aRoleThatHasAnotherNumberNowGivesWayToo() {
         let present = [node(1, "kept", "db"), node(2, "x", "cache"), node(3, "y", "web"), node(4, "z", "mail")]
         let result = plan(.down, of: [2], from: [node(1, "kept", "db"), node(2, "old", "web")], into: present)
-        #expect(result.displaced.map(\.number) == [2, 3])
+        #expect(result.displaced.map(\.name) == [2, 3])
     }
 
     @Test func theUsersOwnNodeReturnsWithItsCopies() {
         #expect(
-            plan(.down, of: [2], from: [node(1, "own"), node(2, "b")], into: []).next.nodes.map(\.number) == [1, 2]
+            plan(.down, of: [2], from: [node(1, "own"), node(2, "b")], into: []).next.nodes.map(\.name) == [1, 2]
         )
     }
 }

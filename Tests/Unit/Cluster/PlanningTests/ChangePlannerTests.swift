@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @testable import Planning
@@ -14,7 +15,7 @@ import Testing
     /// One node in each state, all out of date.
     private func outOfDate() throws -> DescribedCluster {
         var cluster = try DescribedCluster("nodes: 5", [.ready, .stopped, .failed, .paused, .stopping])
-        for number in 1...5 { cluster.changes[number] = edit }
+        for name in NodeName.first...5 { cluster.changes[name] = edit }
         return cluster
     }
 
@@ -28,10 +29,14 @@ import Testing
             ("start 1 2 --update", [1, 2], [], [2]),
             ("restart 1 4", [], [1, 4], []),
             ("restart 1 4 --update", [], [1, 4], [1, 4]),
-        ] as [(String, [Int], [Int], [Int])]
+        ] as [(String, [NodeName], [NodeName], [NodeName])]
     )
-    func eachCommandChangesItsOwnNodes(command: String, started: [Int], restarted: [Int], withNewSettings: [Int]) throws
-    {
+    func eachCommandChangesItsOwnNodes(
+        command: String,
+        started: [NodeName],
+        restarted: [NodeName],
+        withNewSettings: [NodeName]
+    ) throws {
         let plan = try outOfDate().plan(command)
         #expect(plan.started == started)
         #expect(plan.restarted == restarted)
@@ -43,14 +48,14 @@ import Testing
         cluster.changes[2] = edit
         let plan = try cluster.plan("up --update")
         #expect(plan.actions == [2: .restart])
-        #expect(plan.liveUpdates.map(\.wanted.number) == [1, 3])
+        #expect(plan.liveUpdates.map(\.wanted.name) == [1, 3])
     }
 
     @Test(arguments: ["up --update", "save", "restart 1 --update"])
     func aProgramThatIsGoneRefusesAnUpdate(command: String) throws {
         var cluster = try DescribedCluster("nodes: 1", [.ready])
-        cluster.facts.diffs[1] = NodeDiff(wanted: cluster[1].settings)
-        cluster.facts.diffs[1]?.program.missing = ["../server.py"]
+        cluster.facts.diffs[.first] = NodeDiff(wanted: cluster[1].settings)
+        cluster.facts.diffs[.first]?.program.missing = ["../server.py"]
         let error = #expect(throws: APIError.self) { try cluster.plan(command) }
         #expect(error?.message.plain.contains("refers to ../server.py, which does not exist") == true)
         #expect(try cluster.plan("restart 1").restarted == [1])
@@ -60,7 +65,9 @@ import Testing
 
     @Test func upStartsARoleAfterTheEarlierOnes() throws {
         let steps = try DescribedCluster("roles: {db: {}, web: {after: db}}", [.stopped]).plan("up").steps
-        #expect(steps == [NodeStep(node: 1, action: .start), NodeStep(node: 2, action: .start, awaitedStarts: [1])])
+        #expect(
+            steps == [NodeStep(node: .first, action: .start), NodeStep(node: 2, action: .start, awaitedStarts: [1])]
+        )
     }
 
     @Test func anUpdateStopsTheStoreLastAndStartsItFirst() throws {
@@ -68,23 +75,23 @@ import Testing
         cluster.changes = [1: edit, 2: edit]
         #expect(
             try cluster.plan("up --update").steps == [
-                NodeStep(node: 1, action: .restart, awaitedExits: [2]),
+                NodeStep(node: .first, action: .restart, awaitedExits: [2]),
                 NodeStep(node: 2, action: .restart, awaitedReturns: [1], awaitedStarts: [1]),
             ]
         )
-        #expect(try cluster.plan("restart 1").steps == [NodeStep(node: 1, action: .restart)])
+        #expect(try cluster.plan("restart 1").steps == [NodeStep(node: .first, action: .restart)])
     }
 
     // MARK: A part of the cluster
 
     @Test(arguments: [("db", [1]), ("web", [1, 2, 3]), ("api mail", [1, 2, 4])])
-    func upWithRolesStartsThemAndWhatTheyComeAfter(roles: String, started: [Int]) throws {
+    func upWithRolesStartsThemAndWhatTheyComeAfter(roles: String, started: [NodeName]) throws {
         let new = try DescribedCluster(shop).plan("up \(roles)")
         #expect(new.created == [1, 2, 3, 4])
         #expect(new.started == started)
         #expect(new.newStopped == Set(1...4).subtracting(started))
-        #expect(new.needs?.programs.map(\.number) == started)
-        #expect(new.needs?.withNewPorts.map(\.number) == started)
+        #expect(new.needs?.programs.map(\.name) == started)
+        #expect(new.needs?.withNewPorts.map(\.name) == started)
         #expect(
             try DescribedCluster(shop, [.stopped, .stopped, .stopped, .stopped]).plan("up \(roles)").started == started
         )
@@ -106,7 +113,7 @@ import Testing
 
     @Test func anUpdateOfSomeRolesRestartsNoOther() throws {
         var cluster = try DescribedCluster(shop, [.ready, .ready, .ready, .ready])
-        for number in 1...4 { cluster.changes[number] = edit }
+        for name in NodeName.first...4 { cluster.changes[name] = edit }
         #expect(try cluster.plan("up api --update").actions == [1: .restart, 2: .restart])
     }
 
@@ -116,7 +123,7 @@ import Testing
         for command in ["start 3", "start 3 --update"] {
             #expect(
                 try cluster.plan(command).steps == [
-                    NodeStep(node: 1, action: .start), NodeStep(node: 3, action: .start, awaitedStarts: [1]),
+                    NodeStep(node: .first, action: .start), NodeStep(node: 3, action: .start, awaitedStarts: [1]),
                 ]
             )
         }

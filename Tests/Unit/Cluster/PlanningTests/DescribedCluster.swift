@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import Supervision
+import TestSupport
 
 @testable import Planning
 
@@ -8,7 +9,7 @@ import Supervision
 struct DescribedCluster {
     var facts: ClusterFacts
     /// What a comparison would find, by node number.
-    var changes: [Int: [Change]] = [:]
+    var changes: [NodeName: [Change]] = [:]
 
     /// - Parameters:
     ///   - states: the states of the nodes, beginning with node-1; nil leaves a number free.
@@ -19,7 +20,7 @@ struct DescribedCluster {
         facts = ClusterFacts(latest, applied: applied)
         facts.directory = "/cluster"
         for case (let index, let state?) in states.enumerated() {
-            let settings = applied.node(index + 1)
+            let settings = applied.node(NodeName(index + 1))
             let hasProcess = [.starting, .ready, .unready, .paused, .stopping].contains(state)
             let activity: NodeStep.Subject.Activity = state == .stopping ? .stopping : hasProcess ? .running : .idle
             var node = ExistingNode(settings, earlier: settings, state, activity)
@@ -28,13 +29,13 @@ struct DescribedCluster {
         }
     }
 
-    subscript(number: Int) -> ExistingNode {
-        get { facts.nodes.filter { $0.number == number }[0] }
-        set { facts.nodes = facts.nodes.map { $0.number == number ? newValue : $0 } }
+    subscript(name: NodeName) -> ExistingNode {
+        get { facts.nodes.filter { $0.name == name }[0] }
+        set { facts.nodes = facts.nodes.map { $0.name == name ? newValue : $0 } }
     }
 
     /// Makes these jobs ones that have succeeded.
-    mutating func finish(_ jobs: Int...) {
+    mutating func finish(_ jobs: NodeName...) {
         for job in jobs {
             self[job].isDone = true
             self[job].hasFinished = true
@@ -49,7 +50,7 @@ struct DescribedCluster {
         let numbers = words.compactMap { Int($0) }
         let roles = words.dropFirst().filter(RoleName.isValid)
         let updates = words.contains("--update")
-        let named = facts.nodes.map(\.settings).filter { numbers.contains($0.number) }
+        let named = facts.nodes.map(\.settings).filter { numbers.contains($0.name.number) }
         switch words[0] {
         case "up":
             var body = AddNodes(numbers.first.map(AddNodes.Amount.upTo) ?? .configured)
@@ -69,17 +70,17 @@ struct DescribedCluster {
         if !request.needsClusterFile { facts.cluster = facts.applied }
         for (index, node) in facts.nodes.enumerated() {
             let mayStart = request.mayStart(node, in: facts.cluster)
-            let latest = facts.cluster.node(node.number, as: node.settings.role)
+            let latest = facts.cluster.node(node.name, as: node.settings.role)
             if mayStart, request.changes != .none {
                 facts.nodes[index].isChangeable = true
                 facts.nodes[index].settings = latest
             }
             if facts.nodes[index].isChangeable || request.changes == .all && node.state != .paused {
-                var diff = facts.diffs[node.number] ?? NodeDiff(wanted: latest)
-                diff.changes = changes[node.number] ?? []
-                facts.diffs[node.number] = diff
+                var diff = facts.diffs[node.name] ?? NodeDiff(wanted: latest)
+                diff.changes = changes[node.name] ?? []
+                facts.diffs[node.name] = diff
             } else if mayStart {
-                facts.diffs[node.number] = NodeDiff(wanted: node.settings)
+                facts.diffs[node.name] = NodeDiff(wanted: node.settings)
             }
         }
         facts.new = try facts.newNodes(for: request.additions)
@@ -88,9 +89,11 @@ struct DescribedCluster {
 }
 
 extension ChangePlan {
-    var started: [Int] { actions.filter { $0.value == .start }.keys.sorted() }
-    var restarted: [Int] { actions.filter { $0.value == .restart }.keys.sorted() }
-    var created: [Int] { new.settings.map(\.number) }
-    var withNewSettings: [Int] { updates.filter(\.hasNewSettings).map(\.number) }
-    var files: [Int: FileChanges.Selection] { Dictionary(uniqueKeysWithValues: updates.map { ($0.number, $0.files) }) }
+    var started: [NodeName] { actions.filter { $0.value == .start }.keys.sorted() }
+    var restarted: [NodeName] { actions.filter { $0.value == .restart }.keys.sorted() }
+    var created: [NodeName] { new.settings.map(\.name) }
+    var withNewSettings: [NodeName] { updates.filter(\.hasNewSettings).map(\.name) }
+    var files: [NodeName: FileChanges.Selection] {
+        Dictionary(uniqueKeysWithValues: updates.map { ($0.name, $0.files) })
+    }
 }

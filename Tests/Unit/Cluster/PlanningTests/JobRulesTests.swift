@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @testable import Planning
@@ -14,11 +15,11 @@ import Testing
           web: {after: seed}
           mail: {}
         """
-    private let db = 1
-    private let migrate = 2
-    private let seed = 3
-    private let web = 4
-    private let mail = 5
+    private let db = NodeName(1)
+    private let migrate = NodeName(2)
+    private let seed = NodeName(3)
+    private let web = NodeName(4)
+    private let mail = NodeName(5)
 
     /// The shop after its first `up`.
     private func filled(servers: NodeState = .ready) throws -> DescribedCluster {

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @testable import Planning
@@ -31,10 +32,10 @@ import Testing
     }
 
     @Test func onlyBuiltInNodesAreKnownPeersUnlessTheUserChoosesOthers() {
-        #expect((1...4).map { plan.knownNumbers(of: $0, existing: 1...4) } == [[3], [3], [3, 4], [3]])
+        #expect((1...4).map { plan.knownNodes(of: $0, existing: 1...4) } == [[3], [3], [3, 4], [3]])
         var chosen = plan
         chosen.mesh.knownPeers = [2]
-        #expect(chosen.knownNumbers(of: 4, existing: 1...4) == [2])
+        #expect(chosen.knownNodes(of: 4, existing: 1...4) == [2])
     }
 
     @Test mutating func connectionsToAClientDoNotFormTheMesh() {
@@ -62,12 +63,12 @@ import Testing
     @Test func aPoolThatARunningNodeHasHadIsNotMissedLater() {
         let reports = (1...3).map { PoolReport(transactions: $0, fingerprint: "\($0)") }
         var pools = LastPools()
-        pools.reported(by: "a", reports[0], isAgreed: false)
-        pools.reported(by: "b", reports[0], isAgreed: true)
-        pools.update("b", isReady: false)
-        pools.reported(by: "a", reports[2], isAgreed: false)
-        #expect(!pools.mayHaveMore(than: "a"))
-        pools.reported(by: "b", reports[1], isAgreed: false)
-        #expect(pools.mayHaveMore(than: "a"))
+        pools.reported(by: 1, reports[0], isAgreed: false)
+        pools.reported(by: 2, reports[0], isAgreed: true)
+        pools.update(2, isReady: false)
+        pools.reported(by: 1, reports[2], isAgreed: false)
+        #expect(!pools.mayHaveMore(than: 1))
+        pools.reported(by: 2, reports[1], isAgreed: false)
+        #expect(pools.mayHaveMore(than: 1))
     }
 }

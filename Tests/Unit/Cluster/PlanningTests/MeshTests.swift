@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @testable import Planning
@@ -49,7 +50,7 @@ import Testing
     }
 
     /// A process closes its connections before the daemon learns of its exit.
-    private mutating func crashAndRestart(_ node: Int, linkedWith peers: [Int], onDemand: Set<String> = []) {
+    private mutating func crashAndRestart(_ node: Int, linkedWith peers: [Int], onDemand: Set<NodeName> = []) {
         for peer in peers { link(node, peer, isOpen: false) }
         _ = isFormed(atSecond: 0)
         mesh.processEnded(of: "node-\(node)", .signal(.kill), by: .crash, onDemandPeers: onDemand, at: .origin)

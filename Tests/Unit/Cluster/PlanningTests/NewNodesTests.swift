@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @testable import Planning
@@ -11,7 +12,7 @@ import Testing
     private func plan(
         _ command: String,
         among states: [NodeState?] = [],
-        folders: [Int: FolderSurvey.Entry] = [:],
+        folders: [NodeName: FolderSurvey.Entry] = [:],
         yaml: String = "nodes: 3"
     ) throws -> ChangePlan {
         var cluster = try DescribedCluster(yaml, states)
@@ -19,14 +20,14 @@ import Testing
         return try cluster.plan(command)
     }
 
-    private func seats(_ command: String, among states: [NodeState?] = [], kept: [Int: NodeRole] = [:]) throws
+    private func seats(_ command: String, among states: [NodeState?] = [], kept: [NodeName: NodeRole] = [:]) throws
         -> [String]
     {
         var cluster = try DescribedCluster("roles: {hub: {}, peer: {nodes: 2}}", states)
         cluster.facts.folders.entries = kept.mapValues { _ in .kept }
         cluster.facts.folders.keptRoles = kept
         return try cluster.plan(command).new.settings.map {
-            "\($0.number) \($0.role?.name ?? "") \($0.role?.index ?? 0)"
+            "\($0.name) \($0.role?.name ?? "") \($0.role?.index ?? 0)"
         }
     }
 
@@ -54,7 +55,7 @@ import Testing
         let plan = try plan("up 5", among: [.ready, nil, .failed, .stopping])
         #expect(plan.started == [2, 3, 4, 5])
         #expect(plan.created == [2, 5])
-        #expect(plan.new.all.map(\.number) == [1, 2, 3, 4, 5])
+        #expect(plan.new.all.map(\.name) == [1, 2, 3, 4, 5])
     }
 
     @Test func upToFewerThanThereAreMakesNone() throws {
@@ -85,7 +86,7 @@ import Testing
 
     @Test(arguments: [(2, []), (3, []), (4, [4])]) func aSaveCreatesNodesOnlyIfTheirNumberHasGrown(
         count: Int,
-        created: [Int]
+        created: [NodeName]
     ) throws {
         let cluster = try DescribedCluster("nodes: 3", [.ready, .ready, .ready], edited: "nodes: \(count)")
         #expect(try cluster.plan("save").created == created)
@@ -108,7 +109,7 @@ import Testing
 
     @Test func theHookAddingNeedsMembers() throws {
         var cluster = try DescribedCluster("hooks: {adding: [announce]}", [.ready, .failed])
-        for number in 1...2 { cluster[number].membership = .new }
+        for name in NodeName.first...2 { cluster[name].membership = .new }
         let error = #expect(throws: APIError.self) { try cluster.plan("add") }
         #expect(error?.message.plain.hasPrefix("cannot add nodes: node-2 has failed") == true)
     }

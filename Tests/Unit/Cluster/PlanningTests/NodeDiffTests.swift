@@ -6,8 +6,8 @@ import Testing
 @Suite struct NodeDiffTests {
     /// Returns the facts of a node that was started with one cluster.yaml, after the file has been replaced by another.
     private func facts(from old: String, to new: String? = nil) throws -> NodeFacts {
-        let started = try ClusterPlan.parse(old, file: "cluster.yaml", variables: [:]).node(1)
-        let wanted = try ClusterPlan.parse(new ?? old, file: "cluster.yaml", variables: [:]).node(1)
+        let started = try ClusterPlan.parse(old, file: "cluster.yaml", variables: [:]).node(.first)
+        let wanted = try ClusterPlan.parse(new ?? old, file: "cluster.yaml", variables: [:]).node(.first)
         var facts = NodeFacts(started: started, wanted: wanted)
         facts.filled = (started, wanted)
         facts.program.atStart = [:]

@@ -1,4 +1,6 @@
 import ClusterConfig
+import Supervision
+import TestSupport
 import Testing
 
 @testable import Planning
@@ -14,11 +16,11 @@ import Testing
 
     private func plan(
         _ action: NodeStep.Action,
-        for chosen: [Int],
-        _ activities: [Int: NodeStep.Subject.Activity] = [:]
+        for chosen: [NodeName],
+        _ activities: [NodeName: NodeStep.Subject.Activity] = [:]
     ) -> [NodeStep] {
         let nodes = (1...3).map(cluster.node).map {
-            NodeStep.Subject(present: $0, next: $0, activity: activities[$0.number] ?? .running)
+            NodeStep.Subject(present: $0, next: $0, activity: activities[$0.name] ?? .running)
         }
         return NodeStep.plan(Dictionary(uniqueKeysWithValues: chosen.map { ($0, action) }), among: nodes)
     }
@@ -43,7 +45,7 @@ import Testing
 
     @Test func anAppThatIsStillRestartingEndsBeforeTheStoreAndStartsAfterIt() {
         let steps = [
-            NodeStep(node: 1, action: .restart, awaitedExits: [2, 3]),
+            NodeStep(node: .first, action: .restart, awaitedExits: [2, 3]),
             NodeStep(node: 2, action: .start, awaitedStarts: [1]),
         ]
         #expect(plan(.restart, for: [1], [2: .restarting]) == steps)
@@ -53,14 +55,16 @@ import Testing
         var pendingSteps = PendingSteps()
         pendingSteps.add(plan(.stop(.request), for: [1, 2]))
         #expect(pendingSteps.takeDueSteps(ending: []).map(\.node) == [2])
-        pendingSteps.add([NodeStep(node: 1, action: .start)])
+        pendingSteps.add([NodeStep(node: .first, action: .start)])
         #expect(pendingSteps.takeDueSteps(ending: [2]) == [])
         #expect(pendingSteps.takeDueSteps(ending: []).map(\.action) == [.restart])
     }
 
     @Test func nodesThatWaitForEachOtherStopTogether() {
         var pendingSteps = PendingSteps()
-        pendingSteps.add([1, 2].map { NodeStep(node: $0, action: .restart, awaitedExits: [3 - $0]) })
+        pendingSteps.add(
+            [1, 2].map { NodeStep(node: NodeName($0), action: .restart, awaitedExits: [NodeName(3 - $0)]) }
+        )
         #expect(pendingSteps.takeDueSteps(ending: []).map(\.node) == [1, 2])
     }
 }

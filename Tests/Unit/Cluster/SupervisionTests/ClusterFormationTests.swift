@@ -9,7 +9,7 @@ struct ClusterFormationTests {
     private func cluster(_ kinds: String...) -> ClusterFormation {
         var formation = ClusterFormation()
         for (index, kind) in kinds.enumerated() {
-            let name = "node-\(index + 1)"
+            let name = NodeName(index + 1)
             let reach: NodeReach = kind == "private" ? .dialsOnly : kind == "http" ? .http : .webSocket
             formation.nodeAdded(name, reach: reach, isNative: kind != "naive")
             formation.readinessChanged(name, isReady: true)
@@ -49,7 +49,7 @@ struct ClusterFormationTests {
     }
 
     @Test func aNaiveNodeIsLinkedWhenEitherSaysSo() {
-        for (reporter, peer) in [("node-1", "node-2"), ("node-2", "node-1")] {
+        for (reporter, peer) in [(1, 2), (2, 1)] as [(NodeName, NodeName)] {
             var formation = cluster("naive", "")
             formation.linkOpened(from: reporter, to: peer)
             #expect(formation.isFormed)
@@ -82,8 +82,8 @@ struct ClusterFormationTests {
 
     @Test func aRemovedNodeLeavesNothingBehind() {
         var formation = cluster("", "", "")
-        for name in ["node-1", "node-2", "node-3"] {
-            formation.peersReported(by: name, ["node-1", "node-2", "node-3", "stranger"])
+        for name in NodeName.upTo(3) {
+            formation.peersReported(by: name, ["node-1", "node-2", "node-3", "node-99"])
         }
         #expect(formation.links == 3)
         formation.nodeRemoved("node-2")
@@ -107,7 +107,7 @@ struct ClusterFormationTests {
 
     @Test func convergedMeansEqualPools() {
         var formation = cluster("", "naive", "")
-        for (name, peers) in [("node-1", ["node-2", "node-3"]), ("node-3", ["node-1", "node-2"])] {
+        for (name, peers) in [(1, [2, 3]), (3, [1, 2])] as [(NodeName, [NodeName])] {
             formation.peersReported(by: name, peers)
         }
         #expect(formation.isFormed)
@@ -133,7 +133,7 @@ struct ClusterFormationTests {
 
     @Test func peersAreToldInTheOrderOfAddition() {
         var formation = cluster("", "", "", "", "", "", "", "", "", "naive")
-        let others = (1...9).map { "node-\($0)" }
+        let others = NodeName.upTo(9)
         formation.peersReported(by: "node-10", others.shuffled())
         #expect(formation.peers(of: "node-10") == others)
     }
@@ -145,7 +145,7 @@ struct ClusterFormationTests {
             formation.nodeAdded("node-\(number)", reach: .webSocket, isNative: true)
             if number < 5 { formation.readinessChanged("node-\(number)", isReady: true) }
         }
-        func link(_ left: String, _ right: String) {
+        func link(_ left: NodeName, _ right: NodeName) {
             formation.linkOpened(from: left, to: right)
             formation.linkOpened(from: right, to: left)
         }
@@ -170,7 +170,7 @@ struct ClusterFormationTests {
     func countsAgreeWithCountingAnew(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         var formation = ClusterFormation()
-        let names = (1...8).map { "node-\($0)" }
+        let names = NodeName.upTo(8)
         for step in 0..<5000 {
             change(&formation, names, &random)
             let missing = countMissing(formation)
@@ -180,7 +180,7 @@ struct ClusterFormationTests {
         }
     }
 
-    private func change(_ formation: inout ClusterFormation, _ names: [String], _ random: inout SeededGenerator) {
+    private func change(_ formation: inout ClusterFormation, _ names: [NodeName], _ random: inout SeededGenerator) {
         let name = names[Int.random(in: 0..<names.count, using: &random)]
         let peer = names[Int.random(in: 0..<names.count, using: &random)]
         let isTrue = Bool.random(using: &random)

@@ -1,6 +1,7 @@
 import Basics
 import HTTP1
 import Posix
+import TestSupport
 import Testing
 import Transport
 

@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test func aMissedDeadlineSaysMoreThanTheSignalThatFollowed() {
-        var node = NodeStatus(name: "node-1", number: 1, state: .failed, port: 4001, isPublic: true, directory: "")
+        var node = NodeStatus(name: "node-1", state: .failed, port: 4001, isPublic: true, directory: "")
         node.lastExit = LastExit(.signal("KILL"), at: "", hung: "it was waiting")
         node.reason = "gave up: not ready within 3 s"
         let crash = CrashDiagnosis.Crash(node, in: Layout(directory: "/nowhere"))
@@ -42,7 +42,7 @@ import Testing
             let layout = Layout(directory: folder)
             try Directory.create(layout.nodePath("node-1"))
             try File.create(layout.logPath(of: "node-1"), with: Array("a\nno port\nno port\nno port\nb\n".utf8))
-            let node = NodeStatus(name: "node-1", number: 1, state: .failed, port: 4001, isPublic: true, directory: "")
+            let node = NodeStatus(name: "node-1", state: .failed, port: 4001, isPublic: true, directory: "")
             #expect(CrashDiagnosis.Crash(node, in: layout).lines == ["a", "no port", "b"])
         }
     }
@@ -54,7 +54,7 @@ import Testing
             let calls = String(repeating: "    at require (loader:7)\n", count: 10)
             let log = "Error: Cannot find module 'ws'\n\(calls)  code: 'MODULE_NOT_FOUND'\n}\n\nNode.js v20\n"
             try File.create(layout.logPath(of: "node-1"), with: Array(log.utf8))
-            let node = NodeStatus(name: "node-1", number: 1, state: .failed, port: 4001, isPublic: true, directory: "")
+            let node = NodeStatus(name: "node-1", state: .failed, port: 4001, isPublic: true, directory: "")
             let lines = ["Error: Cannot find module 'ws'", "  code: 'MODULE_NOT_FOUND'", "}", "Node.js v20"]
             #expect(CrashDiagnosis.Crash(node, in: layout).lines == lines)
         }

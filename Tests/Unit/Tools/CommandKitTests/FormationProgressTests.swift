@@ -21,7 +21,7 @@ import Testing
         )
     }
 
-    private func state(_ state: NodeState, of node: String, _ message: Sentence = "") -> ClusterEvent {
+    private func state(_ state: NodeState, of node: NodeName, _ message: Sentence = "") -> ClusterEvent {
         ClusterEvent(cursor: 1, time: "", kind: .nodeState, node: node, message: message, state: state)
     }
 
@@ -62,7 +62,7 @@ import Testing
 
     @Test func aNodeThatEndedWhileOthersFailedMayFailAsWell() {
         var progress = FormationProgress(wanted: 2)
-        for node in ["node-1", "node-2"] {
+        for node in NodeName.upTo(2) {
             progress.take(state(.starting, of: node))
             progress.take(state(.ready, of: node))
         }
@@ -117,7 +117,7 @@ import Testing
     }
 
     @Test func nodesThatFailedBeforeAreLeftAside() {
-        var node = NodeStatus(name: "node-1", number: 1, state: .failed, port: 1, isPublic: true, directory: "")
+        var node = NodeStatus(name: "node-1", state: .failed, port: 1, isPublic: true, directory: "")
         node.reason = "exit code 1"
         let status = MeshStatus(isFormed: false, isConverged: false, links: 0, linksExpected: 0)
         let before = ClusterStatus(name: "mesh", directory: "", supervisor: nil, mesh: status, nodes: [node])

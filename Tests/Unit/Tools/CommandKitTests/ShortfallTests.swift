@@ -14,7 +14,6 @@ import Testing
     ) -> NodeStatus {
         var node = NodeStatus(
             name: "node-\(number)",
-            number: number,
             state: state,
             port: 4_000 + number,
             isPublic: isPublic,

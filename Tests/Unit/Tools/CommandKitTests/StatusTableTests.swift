@@ -11,7 +11,6 @@ import Testing
         let nodes = states.enumerated().map { index, state in
             NodeStatus(
                 name: "node-\(index + 1)",
-                number: index + 1,
                 state: state,
                 port: 4_001 + index,
                 isPublic: true,
@@ -32,7 +31,6 @@ import Testing
         let nodes = (1...2).map {
             NodeStatus(
                 name: "node-\($0)",
-                number: $0,
                 state: $0 <= ready ? .ready : .stopped,
                 port: 4_000 + $0,
                 isPublic: true,

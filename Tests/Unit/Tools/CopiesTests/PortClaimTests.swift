@@ -13,7 +13,7 @@ import CommandKit
         var ports: [Int] = []
         for claim in claims {
             plan.basePort = claim.basePort
-            ports += (1...plan.nodes).flatMap { plan.node($0).listeningPorts }
+            ports += plan.nodeNames.flatMap { plan.node($0).listeningPorts }
         }
         #expect(Set(ports).count == ports.count)
     }

@@ -1,4 +1,5 @@
 import ClusterConfig
+import Supervision
 import Testing
 
 @testable import Export
@@ -8,7 +9,7 @@ struct NodeSetTests {
     private func sets(of levels: [String]) -> [String] {
         let nodes = levels.enumerated().map { index, level in
             ExportedNode(
-                settings: ClusterPlan().node(index + 1),
+                settings: ClusterPlan().node(NodeName(index + 1)),
                 name: "node-\(index + 1)",
                 command: [],
                 readiness: nil,

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Supervision
 import TestSupport
 import Testing
 
@@ -77,15 +78,15 @@ struct FoldTests {
         try #require(draft.roles.count == (family.hasSeed ? 2 : 1), "\(draft.text)")
         let plan = try ClusterPlan.parse(draft.text(withRemarks: false), file: "", variables: [:])
         for count in [written, written + 3] {
-            let all = (1...count).map(plan.node)
+            let all = NodeName.upTo(count).map(plan.node)
             let aliases = Dictionary(
                 uniqueKeysWithValues: all.map {
-                    ($0.number, NodeAliases(role: $0.role, hostName: $0.configuredHostName))
+                    ($0.name, NodeAliases(role: $0.role, hostName: $0.configuredHostName))
                 }
             )
             for place in 0..<count {
-                let number = try #require(aliases.nodes(named: family.name(place)).first)
-                let node = try all[number - 1].filled(among: all)
+                let name = try #require(aliases.nodes(named: family.name(place)).first)
+                let node = try all[name.number - 1].filled(among: all)
                 #expect(node.worker.command == family.command(place, among: count), "\(draft.text)")
                 #expect(node.environment == family.variables(place, among: count), "\(draft.text)")
                 #expect(node.port == family.port(place))

@@ -4,6 +4,7 @@ import Basics
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 import TestSupport
 import Testing
 
@@ -16,7 +17,7 @@ import Testing
     private static func labels(_ roles: String..., hosts: [Int: String] = [:]) -> NodeLabels {
         let nodes = zip(1..., roles).map { number, role in
             let index = roles.prefix(number).count { $0 == role }
-            return (number, NodeAliases(role: NodeRole(role, index: index), hostName: hosts[number]))
+            return (NodeName(number), NodeAliases(role: NodeRole(role, index: index), hostName: hosts[number]))
         }
         return NodeLabels(Dictionary(uniqueKeysWithValues: nodes))
     }

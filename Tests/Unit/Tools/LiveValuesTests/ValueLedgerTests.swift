@@ -1,4 +1,6 @@
 import HuntModel
+import Supervision
+import TestSupport
 import Testing
 
 @testable import LiveValues
@@ -42,11 +44,11 @@ struct ValueLedgerTests {
 
     @Test(arguments: [(4, 0, 2), (9, 1, 0)])
     mutating func aRemovedNodeCountsIfItStayedAsLongAsTheSlowestArrivalTook(stay: Int, misses: Int, leftOut: Int) {
-        ledger.written(.init(text: "v1", key: "k1", origin: 1, write: .zero ... .zero), for: [1, 2, 3])
+        ledger.written(.init(text: "v1", key: "k1", origin: .first, write: .zero ... .zero), for: [1, 2, 3])
         _ = ledger.saw(read(["v1"], at: 3, 0...1), at: .init(node: 3, key: "k1"))
-        _ = ledger.saw(read(["v1"], at: 1, 4...5), at: .init(node: 1, key: "k1"))
+        _ = ledger.saw(read(["v1"], at: 1, 4...5), at: .init(node: .first, key: "k1"))
         _ = ledger.saw(read([], stay...stay), at: place)
-        for node in [2, 3] { ledger.left(node, at: .seconds(stay)) }
+        for node in [NodeName(2), 3] { ledger.left(node, at: .seconds(stay)) }
         #expect(ledger.saw(read(["v1"], 12...13), at: place) == nil, "that is a newcomer")
         let tally = ledger.tally
         #expect(ledger.open.isEmpty && tally.leftOut == leftOut && tally.missedByRemoved == misses)
@@ -62,8 +64,8 @@ struct ValueLedgerTests {
 
     @Test mutating func aValueThatIsOvertakenAndReplacedIsNotLost() {
         for text in ["v1", "v2"] {
-            ledger.written(.init(text: text, key: "k1", origin: 1, write: .zero ... .zero), for: [1, 2])
-            _ = ledger.saw(read([text], at: 1), at: .init(node: 1, key: "k1"))
+            ledger.written(.init(text: text, key: "k1", origin: .first, write: .zero ... .zero), for: [1, 2])
+            _ = ledger.saw(read([text], at: 1), at: .init(node: .first, key: "k1"))
         }
         #expect(ledger.saw(read(["v2"], 1...2), at: place) == nil)
         #expect(ledger.keepsValues == false && ledger.open.isEmpty && ledger.arrivalCount == 4)

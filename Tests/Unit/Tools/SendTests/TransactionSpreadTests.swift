@@ -1,6 +1,7 @@
 import ClusterFiles
 import ControlAPI
 import Supervision
+import TestSupport
 import Testing
 
 @testable import CommandKit
@@ -44,7 +45,6 @@ import Testing
         let nodes = peers.enumerated().map { index, peers in
             var node = NodeStatus(
                 name: "node-\(index + 1)",
-                number: index + 1,
                 state: states[index + 1] ?? .ready,
                 port: 4001 + index,
                 isPublic: true,

@@ -3,6 +3,7 @@ import ClusterFiles
 import ControlAPI
 import HuntModel
 import Posix
+import TestSupport
 import Testing
 import WireCalls
 

@@ -4,6 +4,7 @@ import ClusterConfig
 import ClusterFiles
 import EventLoop
 import Posix
+import TestSupport
 import Testing
 import Transport
 
@@ -22,7 +23,7 @@ private final class ScriptedNode {
         self.replies = replies
         loop = try EventLoop()
         let socket = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
-        var node = ClusterPlan().node(1)
+        var node = ClusterPlan().node(.first)
         node.port = try port ?? Int(socket.localAddress().port ?? 0)
         node.usesWebSocket = false
         node.program.command = ["own"]
@@ -38,14 +39,14 @@ private final class ScriptedNode {
 
     deinit { _ = try? Tree.delete(layout.directory) }
 
-    func read() throws -> NodeAnswer { try answer { client.ask(.read, key: "k1", at: 1, done: $0) } }
+    func read() throws -> NodeAnswer { try answer { client.ask(.read, key: "k1", at: .first, done: $0) } }
 
     /// Waits until the loop has reaped a killed command. A zombie would make the exit tests of this process wait for ever.
     func reapCommands() throws {
         while loop.sourceCount > 0 { try loop.turn() }
     }
 
-    func write() throws -> NodeAnswer { try answer { client.ask(.write("v1"), key: "k1", at: 1, done: $0) } }
+    func write() throws -> NodeAnswer { try answer { client.ask(.write("v1"), key: "k1", at: .first, done: $0) } }
 
     func answer(_ start: (@escaping (NodeAnswer) -> Void) -> Void) throws -> NodeAnswer {
         var answers: [NodeAnswer] = []
@@ -142,7 +143,7 @@ struct WorkloadClientTests {
 
     @Test func cancelledRequestIsNotAnswered() throws {
         let node = try ScriptedNode(.gossip)
-        node.client.ask(.read, key: "k1", at: 1) { _ in Issue.record("answered") }
+        node.client.ask(.read, key: "k1", at: .first) { _ in Issue.record("answered") }
         node.client.cancelAll()
         _ = try node.read()
     }

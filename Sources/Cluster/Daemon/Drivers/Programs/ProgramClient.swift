@@ -5,6 +5,7 @@ import Gossip
 import JSON
 import Posix
 import Submitting
+import Supervision
 import Transport
 import WebSocket
 
@@ -38,7 +39,7 @@ final class ProgramClient {
         case isSilent
     }
 
-    private let name: String
+    private let name: NodeName
     private let url: WebSocketURL
     private let addresses: [SocketAddress]
     private let transport: Transport
@@ -56,7 +57,7 @@ final class ProgramClient {
     ///   - addresses: where the program actually listens.
     ///   - token: returns the node's token, if it has one. The program may be a script around the built-in node.
     init(
-        _ name: String,
+        _ name: NodeName,
         at address: String,
         via addresses: [SocketAddress],
         _ transport: Transport,

@@ -1,6 +1,7 @@
 import ClusterFiles
 import ControlAPI
 import Posix
+import Supervision
 
 /// Tells the user about an endless loop of transactions that the wire process has found, and saves the pools from it.
 final class TransactionLoop {
@@ -11,7 +12,7 @@ final class TransactionLoop {
     private let pools: SavedPools
     private let canBeChecked: Bool
     /// The nodes that take part; empty without a loop.
-    private var senders: [String] = []
+    private var senders: [NodeName] = []
     /// Whether the copies on disk are from this run of the cluster.
     private var hasSaved = false
 
@@ -24,9 +25,9 @@ final class TransactionLoop {
     }
 
     /// - Parameter earlier: the pools from before the loop, by node.
-    func reported(senders: [String], pools earlier: [String: [UInt8]]) {
+    func reported(senders: [NodeName], pools earlier: [NodeName: [UInt8]]) {
         let begins = self.senders.isEmpty && !senders.isEmpty
-        self.senders = senders.sorted(by: NodePair.isBefore)
+        self.senders = senders.sorted()
         guard begins else { return }
         // Keeps the copies from an earlier loop: until the user restores them, the live pools are damaged.
         let kept = exchange(&hasSaved, with: true) ? savedNodes : []
@@ -35,7 +36,7 @@ final class TransactionLoop {
     }
 
     /// What `status` says: during the loop, and afterwards if a node may have failed because of its pool.
-    func notes(failed: [String]) -> [Sentence] {
+    func notes(failed: [NodeName]) -> [Sentence] {
         guard !senders.isEmpty else {
             if failed.isEmpty || !savedNodes.intersection(failed).contains(where: hasDamagedPool) { return [] }
             return ["a loop of TRANSACTIONs may have damaged transactions.json; \(Self.advice)"]
@@ -51,14 +52,14 @@ final class TransactionLoop {
 
     /// Whether the pool's file is truncated. A saved copy alone proves nothing: it may be old, and the node may have failed
     /// for another reason.
-    private func hasDamagedPool(_ node: String) -> Bool {
+    private func hasDamagedPool(_ node: NodeName) -> Bool {
         let path = "\(layout.nodePath(node))/transactions.json"
         guard let pool = try? File.read(path, limitInBytes: PoolHistory.maxBytes) else { return true }
         return pool.last { $0 > UInt8(ascii: " ") } != UInt8(ascii: "]")
     }
 
-    private var savedNodes: Set<String> {
-        var nodes: [String] = []
+    private var savedNodes: Set<NodeName> {
+        var nodes: [NodeName] = []
         DaemonLog.noting { nodes = try pools.nodes() }
         return Set(nodes)
     }

@@ -4,13 +4,13 @@ import Supervision
 
 /// Finds the nodes behind a host name or a published port.
 package struct AliasTable {
-    package var byNode: [Int: NodeAliases] = [:] {
+    package var byNode: [NodeName: NodeAliases] = [:] {
         didSet { published = Self.published(in: byNode) }
     }
     /// The node and its port for each published port of the machine.
-    package private(set) var published: [UInt16: (node: Int, port: UInt16)] = [:]
+    package private(set) var published: [UInt16: (node: NodeName, port: UInt16)] = [:]
 
-    private static func published(in nodes: [Int: NodeAliases]) -> [UInt16: (node: Int, port: UInt16)] {
+    private static func published(in nodes: [NodeName: NodeAliases]) -> [UInt16: (node: NodeName, port: UInt16)] {
         nodes.reduce(into: [:]) { ports, entry in
             for (outer, inner) in entry.value.published {
                 ports[UInt16(clamping: outer)] = (entry.key, UInt16(clamping: inner))
@@ -19,7 +19,7 @@ package struct AliasTable {
     }
 
     /// Returns the names that should lead to a node.
-    func names(of node: Int) -> [String] { [NodeName.name(of: node)] + (byNode[node]?.role?.hostNames ?? []) }
+    func names(of node: NodeName) -> [String] { [node.text] + (byNode[node]?.role?.hostNames ?? []) }
 }
 
 /// The aliases in a cluster's state file, for a process that the daemon does not tell of new nodes.

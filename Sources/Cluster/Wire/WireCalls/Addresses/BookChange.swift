@@ -17,7 +17,7 @@ package struct Binding: Codable, Equatable, Sendable {
         case sending
     }
 
-    package let node: Int
+    package let node: NodeName
     package let transport: IPProtocol
     package let asked: SocketAddress
     package let actual: SocketAddress
@@ -29,7 +29,7 @@ package struct Binding: Codable, Equatable, Sendable {
     var isExclusive = false
 
     package init(
-        node: Int,
+        node: NodeName,
         _ transport: IPProtocol,
         asked: SocketAddress,
         actual: SocketAddress,
@@ -56,7 +56,7 @@ package struct Detour: Codable, Equatable, Sendable {
 package struct Remark: Codable, Hashable, Sendable {
     let parts: [SentencePart]
     /// The remark ends with a process of these nodes.
-    let nodes: [Int]
+    let nodes: [NodeName]
     /// Whether it names traffic that faults do not reach.
     package let limitsFaults: Bool
     /// Whether it names a Unix socket outside a temporary copy. A hunt then runs only one copy at a time.
@@ -69,24 +69,24 @@ package struct Remark: Codable, Hashable, Sendable {
 package enum BookChange: Codable, Equatable {
     case loopback(Loopback)
     /// The node exists, and is expected at the ports that cluster.yaml declares.
-    case added(node: Int, ports: [Int])
+    case added(node: NodeName, ports: [Int])
     /// The node has another place in the network than the usual one.
-    case placed(node: Int, NetworkPlace)
-    case aliased(node: Int, NodeAliases)
+    case placed(node: NodeName, NetworkPlace)
+    case aliased(node: NodeName, NodeAliases)
     /// The node's NAT or firewall has forgotten all that has passed it.
-    case rebound(node: Int)
+    case rebound(node: NodeName)
     /// A connection crosses a NAT or a firewall; nil once it has closed.
     case crossed(connection: Int, Crossing?)
     /// A node has had a socket at this published address, and is expected there again.
-    case expected(node: Int, SocketAddress)
+    case expected(node: NodeName, SocketAddress)
     case bound(Binding)
     case connected(Detour)
-    case boundUnixSocket(node: Int, path: String)
-    case usedOutsideServer(node: Int, SocketAddress)
+    case boundUnixSocket(node: NodeName, path: String)
+    case usedOutsideServer(node: NodeName, SocketAddress)
     case remark(Remark)
     /// The node has lost its power, and with it the bytes that it had not sent.
-    case unplugged(node: Int)
+    case unplugged(node: NodeName)
     /// The node's sockets are closed.
-    case exited(node: Int)
-    case removed(node: Int)
+    case exited(node: NodeName)
+    case removed(node: NodeName)
 }

@@ -73,7 +73,7 @@ package struct Loopback: Codable, Equatable {
     }
 
     /// Returns the published address of a node's port.
-    package func address(of node: Int, port: UInt16) -> SocketAddress {
+    package func address(of node: NodeName, port: UInt16) -> SocketAddress {
         hosts.map { .ipv4($0.address(of: node), port: port) } ?? .loopbackIPv4(port: port)
     }
 
@@ -90,7 +90,7 @@ package struct Loopback: Codable, Equatable {
     /// Returns where a program from outside finds a port, in the order in which it should try.
     ///
     /// - Parameter node: nil for a port of `localhost` that belongs to no node.
-    package func actualAddresses(of node: Int?, port: UInt16) -> [SocketAddress] {
+    package func actualAddresses(of node: NodeName?, port: UInt16) -> [SocketAddress] {
         let own = hosts == nil ? nil : node.map { [address(of: $0, port: port)] }
         // If no port can be assigned, nobody can bind it either, and `bind` reports the error.
         try? reserve([Int(port)])
@@ -98,9 +98,9 @@ package struct Loopback: Codable, Equatable {
     }
 
     /// Returns the address under which other nodes know a socket.
-    package func published(_ asked: SocketAddress, by node: Int) -> SocketAddress {
+    package func published(_ asked: SocketAddress, by node: NodeName) -> SocketAddress {
         let meansOwnHost = asked.isAny || asked.isLocalhost || asked.isGroup
-        return hosts != nil && meansOwnHost && node != NodeName.clientNumber
+        return hosts != nil && meansOwnHost && node != .client
             ? address(of: node, port: asked.port ?? 0) : asked
     }
 
@@ -118,7 +118,7 @@ package struct Loopback: Codable, Equatable {
     }
 
     /// Returns the node whose own address this is, whether that node exists or not.
-    func node(at address: SocketAddress) -> Int? {
+    func node(at address: SocketAddress) -> NodeName? {
         guard case .ipv4(let number, _) = address else { return nil }
         return hosts?.node(at: number)
     }

@@ -8,7 +8,7 @@ package final class SocketBook {
     /// Where something leads that a program dials or sends to.
     package struct Destination: Equatable {
         /// Nil for an address that belongs to no node.
-        package let node: Int?
+        package let node: NodeName?
         /// The actual address.
         package internal(set) var address: SocketAddress
         /// The socket there; nil if the node has none, or if it is not a node's.
@@ -55,21 +55,21 @@ package final class SocketBook {
     private(set) var toldAliases = AliasTable()
     package private(set) var remarks: [Remark] = []
     /// The nodes whose place in the network is not the usual one.
-    package private(set) var places: [Int: NetworkPlace] = [:]
+    package private(set) var places: [NodeName: NetworkPlace] = [:]
     /// The open connections that cross a NAT or a firewall, by their ids. A later daemon fills its tables from these.
     package private(set) var crossings: [Int: Crossing] = [:]
     /// Called with each change that is made here, and not with those that ``apply(_:)`` takes over.
     package var changed: (BookChange) -> Void = { _ in }
-    private var members: [Int: Member] = [:]
+    private var members: [NodeName: Member] = [:]
     /// The sockets of all nodes, each by its published and by its actual address.
     private var index: [Key: Binding] = [:]
     /// The nodes that are expected at published addresses. The wildcard stands for all addresses of this machine.
-    private var expected: [SocketAddress: Int] = [:]
+    private var expected: [SocketAddress: NodeName] = [:]
     /// The port of a copy that each actual one has last stood for.
     private var askedPorts: [UInt16: UInt16] = [:]
-    private var unixSockets: [String: Int] = [:]
+    private var unixSockets: [String: NodeName] = [:]
     /// The Unix sockets of each node's previous process. A name that returns is neither random nor made from a pid.
-    private var formerUnixSockets: [Int: Set<String>] = [:]
+    private var formerUnixSockets: [NodeName: Set<String>] = [:]
     private var services = MachineServices()
     var detours = Detours()
     var sinks = DatagramSinks()
@@ -84,16 +84,16 @@ package final class SocketBook {
 
     // MARK: Questions
 
-    package var nodes: [Int] { members.keys.sorted() }
+    package var nodes: [NodeName] { members.keys.sorted() }
 
-    func has(node: Int) -> Bool { members[node] != nil }
+    func has(node: NodeName) -> Bool { members[node] != nil }
 
     /// Returns the sockets that a node has bound since its start, oldest first. It may have closed some of them.
-    package func sockets(of node: Int) -> [Binding] {
+    package func sockets(of node: NodeName) -> [Binding] {
         members[node].map { member in member.order.compactMap { member.sockets[$0] } } ?? []
     }
 
-    func socket(of node: Int, _ transport: IPProtocol, actuallyAt address: SocketAddress) -> Binding? {
+    func socket(of node: NodeName, _ transport: IPProtocol, actuallyAt address: SocketAddress) -> Binding? {
         members[node]?.sockets[Key(transport: transport, address: address)]
     }
 
@@ -120,30 +120,30 @@ package final class SocketBook {
         }.sorted { $0.node < $1.node }
     }
 
-    func node(atUnixSocket path: String) -> Int? { unixSockets[path] }
+    func node(atUnixSocket path: String) -> NodeName? { unixSockets[path] }
 
     func hasFixedName(unixSocket path: String) -> Bool {
         unixSockets[path].flatMap { formerUnixSockets[$0] }?.contains(path) == true
     }
 
     /// Returns the node that listens at an actual address, or that is expected there.
-    package func node(listeningAt address: SocketAddress) -> Int? {
+    package func node(listeningAt address: SocketAddress) -> NodeName? {
         socket(.tcp, at: address)?.node ?? expectedNode(at: address)
     }
 
     /// Returns the same for a client, which may know a copy's nodes by their actual ports.
-    func node(_ transport: IPProtocol, actuallyAt address: SocketAddress) -> Int? {
-        if let node = socket(transport, at: address)?.node { return node == NodeName.clientNumber ? nil : node }
+    func node(_ transport: IPProtocol, actuallyAt address: SocketAddress) -> NodeName? {
+        if let node = socket(transport, at: address)?.node { return node == .client ? nil : node }
         guard let copy = loopback.copy else { return expectedNode(at: address) }
         return copy.ports.port(at: address.port ?? 0).flatMap { expectedNode(at: address.with(port: $0)) }
     }
 
     /// The first few servers outside the cluster that each node's process has talked to.
-    package var outsideServers: [(node: Int, address: SocketAddress)] {
+    package var outsideServers: [(node: NodeName, address: SocketAddress)] {
         members.flatMap { node, member in member.outsideServers.map { (node, $0) } }
     }
 
-    func wants(outsideServer address: SocketAddress, of node: Int) -> Bool {
+    func wants(outsideServer address: SocketAddress, of node: NodeName) -> Bool {
         members[node].map { $0.outsideServers.count < Self.maxOutsideServers && !$0.outsideServers.contains(address) }
             ?? false
     }
@@ -151,12 +151,12 @@ package final class SocketBook {
     /// Finds where an address leads for a program.
     ///
     /// - Parameter caller: the node whose `localhost` the program has; nil for a program outside all nodes.
-    package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?) -> Destination {
+    package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: NodeName?) -> Destination {
         destination(dialled, transport, from: caller, through: gate)
     }
 
     /// - Parameter gate: that of the program's seal.
-    func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?, through gate: SealGate?)
+    func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: NodeName?, through gate: SealGate?)
         -> Destination
     {
         let port = dialled.port ?? 0
@@ -214,7 +214,7 @@ package final class SocketBook {
     /// Returns whether the kernel has given the port of a node's closed socket to another program, whose traffic a NAT, a
     /// firewall or the client's faults would then drop. Asking the kernel is slow, so this asks only where they are involved.
     private func isReplaced(_ binding: Binding, at address: SocketAddress) -> Bool {
-        guard loopback.gateways != nil || isGuarded(binding.node) || binding.node == NodeName.clientNumber,
+        guard loopback.gateways != nil || isGuarded(binding.node) || binding.node == .client,
             binding.origin == .sending || binding.origin == .kernel,
             loopback.node(at: address) == nil, let inode = try? TCPSocket.inode(serving: address, binding.transport)
         else { return false }
@@ -259,7 +259,7 @@ package final class SocketBook {
         )
     }
 
-    private func expectedNode(at address: SocketAddress) -> Int? {
+    private func expectedNode(at address: SocketAddress) -> NodeName? {
         if let node = loopback.node(at: address), has(node: node) { return node }
         return Self.find(address) { expected[$0] }
     }
@@ -280,14 +280,19 @@ package final class SocketBook {
     }
 
     /// Records a remark that names no node, unless it is known.
-    package func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true, isAboutSharedSocket: Bool = false) {
+    package func remark(
+        _ text: String,
+        on nodes: [NodeName],
+        limitsFaults: Bool = true,
+        isAboutSharedSocket: Bool = false
+    ) {
         remark([.text(text)], on: nodes, limitsFaults: limitsFaults, isAboutSharedSocket: isAboutSharedSocket)
     }
 
     /// Records a remark, unless it is known.
     package func remark(
         _ parts: [SentencePart],
-        on nodes: [Int],
+        on nodes: [NodeName],
         limitsFaults: Bool = true,
         isAboutSharedSocket: Bool = false
     ) {
@@ -425,13 +430,13 @@ package final class SocketBook {
     }
 
     /// Forgets a quarter of a node's sockets; first those that have only sent.
-    private func forgetOldSockets(of node: Int) {
+    private func forgetOldSockets(of node: NodeName) {
         let all = sockets(of: node)
         let byWorth = all.filter { $0.origin == .sending } + all.filter { $0.origin != .sending }
         forget(Array(byWorth.prefix(Self.maxSockets / 4)), of: node)
     }
 
-    private func forget(_ bindings: [Binding], of node: Int) {
+    private func forget(_ bindings: [Binding], of node: NodeName) {
         for binding in bindings {
             members[node]?.sockets[keys(of: binding).actual] = nil
             removeFromIndex(binding)
@@ -445,7 +450,7 @@ package final class SocketBook {
         for key in [published, actual] where index[key] == binding { index[key] = nil }
     }
 
-    private func closeSockets(of node: Int) {
+    private func closeSockets(of node: NodeName) {
         for binding in sockets(of: node) {
             removeFromIndex(binding)
             if binding.origin == .program { apply(.expected(node: node, keys(of: binding).published.address)) }

@@ -68,7 +68,7 @@ struct SocketOwners {
         let folder = (try? Directory.linkTarget("/proc/\(pid)/cwd")) ?? "/"
         let (parent, name) = File.split(folder)
         if Layout(directory: folder).runningDaemon == pid { return folder }
-        if NodeName.number(ofName: name) != nil, Layout(directory: parent).hasRecord { return parent }
+        if NodeName(text: name) != nil, Layout(directory: parent).hasRecord { return parent }
         // The wire process, which holds the published ports, outlives a killed daemon. So do the nodes.
         if (try? ProcessStart(of: pid))?.arguments.last == Layout.wireVerb, Layout(directory: folder).hasRecord {
             return folder

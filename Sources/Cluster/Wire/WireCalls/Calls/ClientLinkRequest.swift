@@ -31,7 +31,7 @@ package struct ClientLinkRequest {
     package func dial(from socket: borrowing FileDescriptor, _ book: SocketBook) throws(SystemCallError) -> Dial? {
         guard let node = book.node(.tcp, actuallyAt: target) else { return nil }
         let source = try socket.localAddress().unmapped
-        return Dial(from: NodeName.clientNumber, to: node, dialled: dialled, target: target, source: source)
+        return Dial(from: .client, to: node, dialled: dialled, target: target, source: source)
     }
 
     /// Enters the socket in the book, so that the answers take the client's link too, and returns the datagram's way.
@@ -43,7 +43,7 @@ package struct ClientLinkRequest {
         let local = try socket.localAddress().unmapped
         let inode = try TCPSocket.inode(of: socket)
         var sender = Binding(
-            node: NodeName.clientNumber,
+            node: .client,
             .udp,
             asked: local,
             actual: local,

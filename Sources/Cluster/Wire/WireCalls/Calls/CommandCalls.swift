@@ -1,6 +1,7 @@
 import ClusterFiles
 import EventLoop
 import Posix
+import Supervision
 
 /// Shows a command the loopback of a cluster: a hook, a readiness check, a sealed job, a client of the hunt, or
 /// what `exec` runs.
@@ -41,7 +42,7 @@ package final class CommandCalls: EventSource {
     ///   - ended: called when no process is left whose calls are intercepted.
     package static func spawn(
         _ request: SpawnRequest,
-        on host: Int?,
+        on host: NodeName?,
         _ book: SocketBook,
         _ loop: EventLoop,
         _ observers: Observers = Observers(),

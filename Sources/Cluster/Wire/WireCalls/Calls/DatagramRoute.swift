@@ -4,9 +4,9 @@ import Supervision
 
 /// The way of a datagram from one node to another.
 package struct DatagramRoute: Codable, Equatable, Sendable {
-    package let from: Int
+    package let from: NodeName
     /// The sender itself if the datagram leaves its NAT for a program that is no node.
-    package let to: Int
+    package let to: NodeName
     /// The address that the receiver has to see the datagram come from.
     var source: SocketAddress
     /// The address that it would come from if the sender's own socket sent it.
@@ -83,6 +83,6 @@ extension DatagramRoute {
         )
         if !loopback.isPlain { redirect(to: destination) }
         // The client's variables name the actual ports, so it expects its answers from there.
-        if to == NodeName.clientNumber, destination.binding?.peer == nil { self.source = actual }
+        if to == .client, destination.binding?.peer == nil { self.source = actual }
     }
 }

@@ -59,11 +59,11 @@ package struct NameService {
     }()
 
     private let book: SocketBook
-    private let asker: Int?
+    private let asker: NodeName?
     /// The latest answers that a resolver may have ignored, each with the inode of its socket.
     private var answered: [(inode: UInt64, answer: [UInt8])] = []
 
-    init(_ book: SocketBook, asker: Int?) {
+    init(_ book: SocketBook, asker: NodeName?) {
         self.book = book
         self.asker = asker
     }
@@ -144,7 +144,7 @@ package struct NameService {
         }
     }
 
-    private var subject: SentencePart { asker.map { .node(NodeName.name(of: $0)) } ?? .text("a command") }
+    private var subject: SentencePart { asker.map { .node($0) } ?? .text("a command") }
 
     private func remark(_ reason: String) {
         let text =
@@ -159,7 +159,7 @@ package struct NameService {
         let (hosts, aliases) = (book.loopback.hosts, book.aliases)
         if let address = query.reversedAddress {
             guard let node = hosts?.node(at: address), book.has(node: node) else { return nil }
-            return query.answer(name: aliases.byNode[node]?.hostName ?? NodeName.name(of: node))
+            return query.answer(name: aliases.byNode[node]?.hostName ?? node.text)
         }
         let whole = query.labels.joined(separator: ".")
         // Without a search list, glibc appends the domain of the host name, which is the node's own.
@@ -169,7 +169,7 @@ package struct NameService {
         let bare = domains.filter { whole.hasSuffix(".\($0)") }.map { String(whole.dropLast($0.count + 1)) }
         guard let name = ([whole] + bare).first(where: { !aliases.byNode.nodes(named: $0).isEmpty }) else { return nil }
         if let hosts { return query.answer(addresses: aliases.byNode.nodes(named: name).map(hosts.address)) }
-        if NodeName.number(ofName: name) == nil {
+        if NodeName(text: name) == nil {
             // The remark has to outlast the node, which may crash of the failed look-up.
             let text = " has looked up the host name `\(name)`, but "
             book.remark([subject, .text(text + RoleName.adviceOnSharedHosts)], on: [], limitsFaults: false)

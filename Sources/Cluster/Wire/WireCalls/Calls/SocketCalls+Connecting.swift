@@ -4,9 +4,9 @@ import Supervision
 
 /// A call of `connect` from one node to another.
 package struct Dial {
-    package let from: Int
+    package let from: NodeName
     /// The caller itself if it dials its own gateway, or through its NAT a program that is no node.
-    package let to: Int
+    package let to: NodeName
     /// The address as the program has given it.
     package let dialled: SocketAddress
     /// The actual address of the target.
@@ -268,7 +268,7 @@ extension SocketCalls {
                 + "Network faults do not affect Unix sockets"
                 + (isShared ? ". The temporary cluster also uses the same socket name as your own cluster" : "")
             book.remark(
-                [.node(name), .text(" talks to "), .node(NodeName.name(of: other)), .text(text)],
+                [.node(node), .text(" talks to "), .node(other), .text(text)],
                 on: [node, other]
             )
         }

@@ -47,7 +47,7 @@ package final class SocketCalls {
     package let calls: InterceptedCalls
     let book: SocketBook
     /// The node whose `localhost` the processes have; nil if they have none of their own.
-    let host: Int?
+    let host: NodeName?
     /// Nil unless the processes are sealed.
     let gate: SealGate?
     /// Nil for a command, whose sockets belong to no node, so that no fault affects them.
@@ -63,7 +63,7 @@ package final class SocketCalls {
     var unfinished: [UInt64: (address: SocketAddress, bytes: [UInt8])] = [:]
 
     /// - Parameter seal: a seal around these processes alone. Otherwise they are in that of their cluster, if it has one.
-    package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: SocketBook, in seal: Seal? = nil) {
+    package init(_ calls: consuming InterceptedCalls, on host: NodeName?, _ book: SocketBook, in seal: Seal? = nil) {
         gate = seal.map(SealGate.init) ?? book.gate
         self.calls = calls
         self.host = host
@@ -71,8 +71,8 @@ package final class SocketCalls {
     }
 
     /// The node to which the sockets belong.
-    var node: Int? { traffic == nil ? nil : host }
-    var name: String { host.map(NodeName.name) ?? "a command" }
+    var node: NodeName? { traffic == nil ? nil : host }
+    var name: String { host?.text ?? "a command" }
     var loopback: Loopback { book.loopback }
 
     func destination(_ dialled: SocketAddress, _ transport: IPProtocol) -> SocketBook.Destination {
@@ -181,7 +181,7 @@ package final class SocketCalls {
         let cause =
             ". On one of the node's sockets, the supervisor can disturb only the datagrams that are sent with "
             + "`sendto`. Datagrams that are sent with `write`, `send` or `sendmsg` pass unaffected"
-        book.remark([.text("network faults may miss some UDP traffic of "), .node(name), .text(cause)], on: [node])
+        book.remark([.text("network faults may miss some UDP traffic of "), .node(node), .text(cause)], on: [node])
     }
 
     // MARK: A socket's addresses

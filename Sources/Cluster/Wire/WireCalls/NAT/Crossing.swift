@@ -3,9 +3,9 @@ import Supervision
 
 /// The published addresses of a packet that crosses a NAT or a firewall, at its sender, its receiver or both.
 package struct Crossing: Codable, Equatable, Sendable {
-    let from: Int
+    let from: NodeName
     /// Nil for a program of this machine that is no node.
-    let to: Int?
+    let to: NodeName?
     /// The sender's socket.
     let inner: SocketAddress
     /// The source that the receiver sees. It differs from ``inner`` once the packet has left a NAT.
@@ -17,7 +17,7 @@ package struct Crossing: Codable, Equatable, Sendable {
     var outbound: NATTable.Flow { NATTable.Flow(inner: inner, port: source.port ?? 0, remote: target) }
 
     /// A connection, as the tables of its two ends have it.
-    var flows: [(node: Int?, flow: NATTable.Flow)] {
+    var flows: [(node: NodeName?, flow: NATTable.Flow)] {
         [(from, outbound), (to, NATTable.Flow(inner: innerTarget, port: target.port ?? 0, remote: source))]
     }
 
@@ -27,22 +27,22 @@ package struct Crossing: Codable, Equatable, Sendable {
 
 extension SocketBook {
     /// Returns whether a node is private or behind a NAT.
-    package func isGuarded(_ node: Int) -> Bool { !places.isEmpty && places[node]?.canBeDialled == false }
+    package func isGuarded(_ node: NodeName) -> Bool { !places.isEmpty && places[node]?.canBeDialled == false }
 
     /// Returns the outer address of a node's NAT, with port 0; nil if it has none.
-    package func gateway(of node: Int) -> SocketAddress? {
+    package func gateway(of node: NodeName) -> SocketAddress? {
         guard let gateways = loopback.gateways, places[node]?.nat != nil else { return nil }
         return .ipv4(gateways.address(of: node), port: 0)
     }
 
-    func node(behind address: SocketAddress) -> Int? {
+    func node(behind address: SocketAddress) -> NodeName? {
         guard case .ipv4(let number, _) = address, let node = loopback.gateways?.node(at: number) else { return nil }
         return places[node]?.nat == nil ? nil : node
     }
 
     /// Returns whether a NAT or a firewall lies between a node and a destination.
-    func crosses(from sender: Int, to destination: Destination) -> Bool {
-        if places.isEmpty || destination.node == NodeName.clientNumber { return false }
+    func crosses(from sender: NodeName, to destination: Destination) -> Bool {
+        if places.isEmpty || destination.node == .client { return false }
         let address = destination.address
         guard let to = destination.node else {
             // A gateway has no IPv6 address, and cannot reach other machines. The resolver counts as the node's own.
@@ -53,7 +53,7 @@ extension SocketBook {
     }
 
     /// - Parameter asked: the address of the sender's socket, as its program knows it.
-    func crossing(from sender: Int, at asked: SocketAddress, to destination: Destination, dialled: SocketAddress)
+    func crossing(from sender: NodeName, at asked: SocketAddress, to destination: Destination, dialled: SocketAddress)
         -> Crossing
     {
         var target = loopback.asked(for: dialled.asPeer)

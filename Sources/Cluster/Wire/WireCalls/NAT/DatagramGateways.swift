@@ -2,13 +2,14 @@ import ControlAPI
 import EventLoop
 import Posix
 import Supervision
+import WireModel
 
 /// Leads datagrams through NATs and firewalls.
 ///
 /// Datagrams between nodes only get other addresses. But nobody intercepts a server outside the cluster, so each mapped
 /// port has a socket at which such a server's answers arrive.
 package final class DatagramGateways {
-    package typealias DropObserver = (UnsafeRawBufferPointer, _ from: String, _ to: String, DropReason) -> Void
+    package typealias DropObserver = (UnsafeRawBufferPointer, LinkDirection, DropReason) -> Void
 
     private let book: SocketBook
     private let loop: EventLoop
@@ -49,12 +50,8 @@ package final class DatagramGateways {
             let admitted = try admit(route)
             noteFailure(of: route.from) { () throws(SystemCallError) in try admitted.send(payload, noting: book) }
         } catch {
-            dropped(
-                payload,
-                NodeName.name(of: route.from),
-                crossing.to.map(NodeName.name) ?? "\(crossing.target)",
-                error
-            )
+            let receiver = crossing.to?.text ?? "\(crossing.target)"
+            dropped(payload, LinkDirection(atGatewayOf: route.from, from: route.from.text, to: receiver), error)
         }
         return nil
     }
@@ -71,7 +68,7 @@ package final class DatagramGateways {
 
     // MARK: Programs outside the cluster
 
-    private func receive(from socket: borrowing FileDescriptor, at address: SocketAddress, for node: Int) {
+    private func receive(from socket: borrowing FileDescriptor, at address: SocketAddress, for node: NodeName) {
         noteFailure(of: node) { () throws(SystemCallError) in
             guard let (payload, actual) = try socket.receiveDatagram(into: input) else { return }
             let source = book.loopback.asked(for: actual)
@@ -79,7 +76,7 @@ package final class DatagramGateways {
             do throws(DropReason) {
                 inner = try tables.admit(from: source, to: address, of: node, now: loop.now)
             } catch {
-                return dropped(payload, "\(source)", NodeName.name(of: node), error)
+                return dropped(payload, LinkDirection(atGatewayOf: node, from: "\(source)", to: node.text), error)
             }
             let receiver = book.destination(inner, .udp, from: nil)
             var shown = source
@@ -93,7 +90,7 @@ package final class DatagramGateways {
         }
     }
 
-    private func send(_ datagram: Datagram, as source: SocketAddress, to node: Int) throws(SystemCallError) {
+    private func send(_ datagram: Datagram, as source: SocketAddress, to node: NodeName) throws(SystemCallError) {
         do {
             try datagram.send(as: source, with: nil)
         } catch let error where error.isAddressInUse || error.isPermissionDenied {
@@ -110,7 +107,7 @@ package final class DatagramGateways {
         }
     }
 
-    private func noteFailure(of node: Int, _ body: () throws(SystemCallError) -> Void) {
+    private func noteFailure(of node: NodeName, _ body: () throws(SystemCallError) -> Void) {
         do {
             try body()
         } catch {

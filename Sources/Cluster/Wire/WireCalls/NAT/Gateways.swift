@@ -6,7 +6,7 @@ import Supervision
 /// The tables of all guarded nodes, for one protocol.
 package final class Gateways {
     /// Finds a free port of a node's gateway.
-    typealias PortOpener = (_ node: Int, _ gateway: SocketAddress) throws(SystemCallError) -> MappedPort
+    typealias PortOpener = (_ node: NodeName, _ gateway: SocketAddress) throws(SystemCallError) -> MappedPort
 
     /// How often the kernel is asked for a port that the table does not use.
     private static let maxAttempts = 16
@@ -21,7 +21,7 @@ package final class Gateways {
     private let book: SocketBook
     private let transport: IPProtocol
     private let open: PortOpener
-    private var gateways: [Int: Gateway] = [:]
+    private var gateways: [NodeName: Gateway] = [:]
 
     init(_ book: SocketBook, _ transport: IPProtocol, open: @escaping PortOpener) {
         self.book = book
@@ -59,7 +59,7 @@ package final class Gateways {
     }
 
     /// Returns the published address of the socket that gets a packet.
-    func admit(from source: SocketAddress, to target: SocketAddress, of node: Int, now: Instant) throws(DropReason)
+    func admit(from source: SocketAddress, to target: SocketAddress, of node: NodeName, now: Instant) throws(DropReason)
         -> SocketAddress
     {
         let address = book.gateway(of: node)
@@ -70,7 +70,7 @@ package final class Gateways {
     }
 
     /// Makes a table if the node has none, and room in it for another flow.
-    private func prepareTable(of node: Int, now: Instant) {
+    private func prepareTable(of node: NodeName, now: Instant) {
         guard let place = book.places[node] else { return }
         if gateways[node] == nil { gateways[node] = Gateway(address: book.gateway(of: node), table: NATTable(place)) }
         guard let (freed, wasFull) = gateways[node]?.table.prune(now: now) else { return }
@@ -80,7 +80,7 @@ package final class Gateways {
         remark(on: node, "has reached its limit of \(flows), and has dropped the oldest flows before they expired")
     }
 
-    private func openPort(of node: Int, at address: SocketAddress) throws(DropReason) -> UInt16 {
+    private func openPort(of node: NodeName, at address: SocketAddress) throws(DropReason) -> UInt16 {
         // Each UDP port takes a descriptor, and the connections of all nodes need theirs, too.
         let limit = CurrentProcess.maxDescriptors / 2
         if transport == .udp, gateways.values.reduce(0, { $0 + $1.ports.count }) >= limit {
@@ -108,9 +108,9 @@ package final class Gateways {
         throw .noFreePort
     }
 
-    func remark(on node: Int, _ text: String) {
+    func remark(on node: NodeName, _ text: String) {
         let kind = book.gateway(of: node) == nil ? "firewall" : "NAT"
-        let parts: [SentencePart] = [.text("the \(kind) of "), .node(NodeName.name(of: node)), .text(" \(text)")]
+        let parts: [SentencePart] = [.text("the \(kind) of "), .node(node), .text(" \(text)")]
         book.remark(parts, on: [node], limitsFaults: false)
     }
 }

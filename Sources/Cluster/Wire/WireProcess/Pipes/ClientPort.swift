@@ -4,6 +4,7 @@ import JSON
 import MaelstromLines
 import MaelstromModel
 import Posix
+import Supervision
 
 /// The port of a node that has no sockets. Each connection is a client: it sends the bodies of requests, one a line, and
 /// receives the messages that nodes address to it.
@@ -12,13 +13,13 @@ final class ClientPort: EventSource {
     private static let pause: Duration = .milliseconds(100)
 
     private let listener: FileDescriptor
-    private let node: Int
+    private let node: NodeName
     private unowned let carrier: PipeCarrier
     private var clients: [Int: Client] = [:]
     private lazy var retry = DeadlineTimer(loop) { [unowned self] in try? loop.modify(self, interest: .readable) }
     private var loop: EventLoop { carrier.wire.loop }
 
-    init(at address: String, of node: Int, _ carrier: PipeCarrier) throws(SystemCallError) {
+    init(at address: String, of node: NodeName, _ carrier: PipeCarrier) throws(SystemCallError) {
         guard let address = SocketAddress(literalWithPort: address) else {
             preconditionFailure("the daemon has written \(address)")
         }
@@ -40,7 +41,7 @@ final class ClientPort: EventSource {
             let client = Client(try LineChannel(socket: socket, loop), self)
             clients[client.number] = client
         } catch {
-            WireProcess.log("cannot accept a client of node-\(node): \(error)")
+            WireProcess.log("cannot accept a client of \(node): \(error)")
             // Changing the interest cannot fail for a registered descriptor.
             try? loop.modify(self, interest: [])
             retry.set(after: Self.pause)

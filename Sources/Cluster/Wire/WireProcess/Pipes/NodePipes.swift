@@ -4,6 +4,7 @@ import JSON
 import MaelstromLines
 import MaelstromModel
 import Posix
+import Supervision
 import WireModel
 
 /// The standard input and output of one process of a node.
@@ -13,7 +14,7 @@ final class NodePipes {
     /// When to warn of a process that is asleep instead of answering. It may still wake up in time.
     private static let warningTime: Duration = .seconds(2)
 
-    let number: Int
+    let name: NodeName
     let channel: LineChannel
     /// The number of the client that sends the greeting.
     let greeter: Int
@@ -32,7 +33,7 @@ final class NodePipes {
     private var wire: WireProcess { carrier.wire }
 
     init(_ order: PipeOrder, _ channel: LineChannel, _ carrier: PipeCarrier) {
-        (self.order, number, self.channel, self.carrier) = (order, order.node, channel, carrier)
+        (self.order, name, self.channel, self.carrier) = (order, order.node, channel, carrier)
         greeter = carrier.join(nil)
         greeting = Greeting(of: order.node, among: order.members, carrier.plan)
         channel.handler = { [unowned self] in handle($0) }
@@ -95,11 +96,11 @@ final class NodePipes {
         if let request = greeting.request {
             asked = (wire.loop.now, false)
             timer.set(after: Self.checkInterval)
-            return request.bytes().withUnsafeBytes { carrier.deliver($0, from: .client(greeter), to: .node(number)) }
+            return request.bytes().withUnsafeBytes { carrier.deliver($0, from: .client(greeter), to: .node(name)) }
         }
         carrier.release(self)
         do {
-            port = try ClientPort(at: order.address, of: number, carrier)
+            port = try ClientPort(at: order.address, of: name, carrier)
             reportState()
             if let flaw = greeting.flaw { report(flaw) }
         } catch {

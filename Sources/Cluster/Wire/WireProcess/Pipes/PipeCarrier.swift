@@ -85,22 +85,22 @@ final class PipeCarrier {
     }
 
     @discardableResult
-    private func admit(_ number: Int) -> Member {
-        while members.count <= number { members.append(nil) }
-        let member = members[number] ?? Member()
-        members[number] = member
+    private func admit(_ node: NodeName) -> Member {
+        while members.count <= node.number { members.append(nil) }
+        let member = members[node.number] ?? Member()
+        members[node.number] = member
         return member
     }
 
     func ended(_ pipes: NodePipes) {
-        guard let member = members[pipes.number], member.pipes === pipes else { return }
+        guard let member = members[pipes.name.number], member.pipes === pipes else { return }
         (member.pipes, member.held) = (nil, nil)
         wire.exitIfUseless()
     }
 
     /// Lets a node have the messages of other nodes, from now on.
     func release(_ pipes: NodePipes) {
-        if let lines = members[pipes.number]?.held.take() { write(to: pipes.channel) { $0 += lines } }
+        if let lines = members[pipes.name.number]?.held.take() { write(to: pipes.channel) { $0 += lines } }
     }
 
     /// Returns the number of a new client.
@@ -132,26 +132,26 @@ final class PipeCarrier {
         switch destination {
         case .client(sender.greeter): try sender.answered(body)
         case .client(let number): clients[number]?.send(line)
-        case .node(let receiver) where receiver != sender.number:
+        case .node(let receiver) where receiver != sender.name:
             // A node that asks others while it starts needs their replies.
             release(sender)
-            let link = wire.datagrams(from: sender.number, to: receiver)
+            let link = wire.datagrams(from: sender.name, to: receiver)
             let passes = link.carry(
                 body,
-                hasReceiver: members[receiver]?.pipes != nil,
+                hasReceiver: members[receiver.number]?.pipes != nil,
                 delivery: { [weak self, way = link.link] in self?.transmit($0, from: source, to: destination, over: way)
                 }
             )
             if passes { transmit(body, from: source, to: destination, over: link.link) }
         case .node, .service:
-            record(body, from: .node(sender.number), to: destination)
+            record(body, from: .node(sender.name), to: destination)
             transmit(body, from: source, to: destination)
         }
     }
 
     private func exists(_ party: Party) -> Bool {
         switch party {
-        case .node(let number): members.indices.contains(number) && members[number] != nil
+        case .node(let node): members.indices.contains(node.number) && members[node.number] != nil
         case .client(let number): number < nextClient
         case .service: true
         }
@@ -162,7 +162,7 @@ final class PipeCarrier {
         estimate += bytes + Self.overheadBytes
         guard estimate > MaelstromLimits.waitingBytes else { return }
         let unread = members.enumerated().map {
-            (node: $0, bytes: ($1?.pipes?.channel.waitingBytes ?? 0) + ($1?.held?.count ?? 0))
+            (node: NodeName($0), bytes: ($1?.pipes?.channel.waitingBytes ?? 0) + ($1?.held?.count ?? 0))
         }
         estimate = unread.reduce(delayedBytes + bytes) { $0 + $1.bytes }
         guard estimate > MaelstromLimits.waitingBytes else { return }
@@ -173,7 +173,7 @@ final class PipeCarrier {
     /// Records a message that no fault can affect.
     private func record(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
         func name(of party: Party) -> String {
-            if case .node(let number) = party { NodeName.name(of: number) } else { plan.name(of: party) }
+            if case .node(let node) = party { node.text } else { plan.name(of: party) }
         }
         let header = MessageBatch.Header(microseconds: Timestamp.microsecondsNow(), bytes: body.count)
         let type = JSONPeek.string("type", in: body) ?? UnsafeRawBufferPointer(start: nil, count: 0)
@@ -234,8 +234,8 @@ final class PipeCarrier {
         let line = { [plan, lastID] in plan.write(body, numbered: lastID, from: source, to: destination, into: &$0) }
         switch destination {
         case .service(let service): serve(body, from: source, at: service)
-        case .node(let number):
-            guard let member = members[number] else { return }
+        case .node(let node):
+            guard let member = members[node.number] else { return }
             if case .node = source, var held = member.held.take() {
                 line(&held)
                 member.held = held
@@ -260,7 +260,7 @@ final class PipeCarrier {
             do throws(Mistake) {
                 try reserve(reply.count)
             } catch {
-                if case .node(let number) = sender { members[number]?.pipes?.report(error) }
+                if case .node(let node) = sender { members[node.number]?.pipes?.report(error) }
                 return
             }
             if !sender.isClient {

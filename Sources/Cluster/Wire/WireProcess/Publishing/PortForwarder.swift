@@ -54,7 +54,7 @@ final class PortForwarder: EventSource {
         guard failures == Self.failuresBeforeRemark, let node = wire.book.aliases.published[address.port ?? 0]?.node
         else { return }
         let text = " could not be reached at \(address) for a while: \(error)"
-        wire.book.remark([.node(NodeName.name(of: node)), .text(text)], on: [node], limitsFaults: false)
+        wire.book.remark([.node(node), .text(text)], on: [node], limitsFaults: false)
     }
 
     override func ready(_ readiness: Readiness) {

@@ -64,7 +64,7 @@ package struct Call: Equatable, Sendable {
         self.key = key
         self.time = time
         self.answer = answer
-        self.node = answer.redirectedTo.map(nodeName) ?? node
+        self.node = answer.redirectedTo?.text ?? node
     }
 
     package var outcome: Outcome { answer.outcome }

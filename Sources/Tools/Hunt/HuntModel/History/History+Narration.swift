@@ -73,7 +73,7 @@ extension History {
     package func namingRoles(in sentence: Sentence) -> Sentence {
         guard Set(roles.values).count > 1 else { return sentence }
         var unnamed = roles
-        return sentence.replacingNodes { .node($0, role: unnamed.removeValue(forKey: $0)) }
+        return sentence.replacingNodes { .node($0, role: unnamed.removeValue(forKey: $0.text)) }
     }
 
     /// Returns this life with only one fault of its story, and what that has caused.

@@ -46,7 +46,7 @@ package struct History: Sendable {
     /// A sentence for each changed file from which a power cut could not take the unsynchronised data.
     package var sparedFiles: Set<Sentence> = []
     /// When the hunt began to watch an operation, and which node had each title then.
-    package var watch: (since: Duration, nodes: [(title: Title, number: Int)])?
+    package var watch: (since: Duration, nodes: [(title: Title, name: NodeName)])?
     /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
     var startedEmpty: [String: Fault.Kind] = [:]
     /// The role of each node, by its name.
@@ -78,11 +78,11 @@ package struct History: Sendable {
     package mutating func enter(_ planned: [Fault], from ledger: FaultLedger) {
         restarts = ledger.restarts
         sparedFiles = ledger.sparedFiles
-        for (node, role) in ledger.roster.cast.ofNode { roles[nodeName(node)] = role.name }
+        for (node, role) in ledger.roster.cast.ofNode { roles[node.text] = role.name }
         hookFailure = ledger.hookFailure
         faults = planned.indices.compactMap { ledger.records[$0] }.sorted(on: \.time.upperBound)
         for fault in faults where [.join, .wipe].contains(fault.kind) {
-            startedEmpty.merge(fault.active.nodes.map { (nodeName($0), fault.kind) }) { first, _ in first }
+            startedEmpty.merge(fault.active.nodes.map { ($0.text, fault.kind) }) { first, _ in first }
         }
         let omitted = planned.indices.filter { ledger.records[$0] == nil }.map { planned[$0] }
         omittedFaults = omitted.map(\.kind)

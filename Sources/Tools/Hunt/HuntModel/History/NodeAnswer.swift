@@ -1,6 +1,7 @@
 import Basics
 import ControlAPI
 import JSON
+import Supervision
 
 /// How a request has ended, as far as its client can know.
 package enum Outcome: String, CaseIterable, Sendable {
@@ -80,7 +81,7 @@ package struct NodeAnswer: Equatable, Sendable {
     /// `yes` or `each`, if that expression of hunt.yaml matches nothing in an answer that otherwise looks good.
     package var unmatchedKey: String?
     /// The node that has answered, if the one that was asked has redirected the client.
-    package var redirectedTo: Int?
+    package var redirectedTo: NodeName?
     /// The messages of the call, if the node speaks Maelstrom's protocol.
     package var roundTrips: [RoundTrip] = []
     /// Nil if the call is a plain read or write.

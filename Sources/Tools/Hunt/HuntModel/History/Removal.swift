@@ -61,7 +61,7 @@ package struct Removal: Sendable {
         at others: Int,
         areReadsLocal: Bool
     ) {
-        node = loss.node
+        node = loss.node.text
         isWipe = loss.isWipe
         period = loss.began...end
         self.prelude = prelude

@@ -69,11 +69,13 @@ extension Recording {
         let lastWrite = history.after.first { !$0.isRead }?.began
         let end = (operation.isQuiet ? lastWrite : nil) ?? history.healed ?? since
         var count = 0
-        for (node, deed, stamp) in (log.entries.map { ($0.node, .call($0.call), $0.time) } + sent).sorted(on: \.time) {
+        for (node, deed, stamp) in (log.entries.map { ($0.node.text, .call($0.call), $0.time) } + sent).sorted(
+            on: \.time
+        ) {
             let time = Duration.microseconds(stamp - start)
             guard time <= end else { break }
             while count < writes, acknowledgements[count] <= time { count += 1 }
-            let titles = nodes.filter { nodeName($0.number) == node }.map(\.title)
+            let titles = nodes.filter { $0.name.text == node }.map(\.title)
             let isNewcomer = titles.isEmpty && operation.subject == .newcomer
             guard let title = isNewcomer ? .newcomer : titles.first(where: { $0 == operation.subject }) ?? titles.first
             else { continue }
@@ -94,7 +96,7 @@ extension Recording {
         // No fault affects the messages of Maelstrom's services.
         for message in messages where first.count < maxMessages {
             guard let type = message.type, !type.isEmpty, !finished.contains([message.from, type]),
-                NodeName.number(ofName: message.to) != nil, let time = time(message.time)
+                NodeName(text: message.to) != nil, let time = time(message.time)
             else { continue }
             if receivers[[message.from, type], default: []].insert(message.to).inserted {
                 first.append((message.from, .message(type), time))

@@ -31,16 +31,16 @@ package struct Burst: Sendable {
     private var clients: Int
     private var missing: Int
     /// When each unanswered write was sent, the oldest first.
-    private var open: [(number: Int, sent: Duration, node: Int)] = []
+    private var open: [(number: Int, sent: Duration, node: NodeName)] = []
     private var fastest: Duration?
     private var lastAcknowledgement: Duration
     /// The node that is asked first.
-    private var node: Int
+    private var node: NodeName
     /// No write is sent before this time.
     package private(set) var pauseEnd = Duration.zero
 
     /// - Parameter timeout: the burst gives up after this time without an acknowledged write.
-    package init(of step: ClientRequest, at node: Int, maxClients: Int, timeout: Duration, since now: Duration) {
+    package init(of step: ClientRequest, at node: NodeName, maxClients: Int, timeout: Duration, since now: Duration) {
         missing = step.count
         isAtOnce = step.isAtOnce
         spread = .milliseconds(step.spread)
@@ -69,14 +69,14 @@ package struct Burst: Sendable {
     ///
     /// - Parameter mayGoAnywhere: true if this request needs no leader. The burst then sends a random transaction to
     ///   the node with the fewest unanswered requests.
-    package mutating func send(_ number: Int, among writers: [Int], mayGoAnywhere: Bool = false, at now: Duration)
-        -> [Int]
+    package mutating func send(_ number: Int, among writers: [NodeName], mayGoAnywhere: Bool = false, at now: Duration)
+        -> [NodeName]
     {
         var order = Array(writers.drop { $0 < node } + writers.prefix { $0 < node })
         node = order[0]
         if mayGoAnywhere, shape?.isRandom == true {
             order = order.sorted(
-                on: { node in (open.count { $0.node == node }, (node + number) % writers.count) },
+                on: { node in (open.count { $0.node == node }, (node.number + number) % writers.count) },
                 by: <
             )
         }
@@ -88,7 +88,7 @@ package struct Burst: Sendable {
     }
 
     /// - Parameter first: the node that was asked first.
-    package mutating func answered(_ number: Int, with call: Call, firstAt first: Int) {
+    package mutating func answered(_ number: Int, with call: Call, firstAt first: NodeName) {
         let now = call.ended
         open.removeAll { $0.number == number }
         if isAtOnce { return missing -= 1 }
@@ -96,19 +96,19 @@ package struct Burst: Sendable {
         guard call.isAcknowledged else {
             clients = max(1, clients / 2)
             pauseEnd = max(due, now + Waits.pause(afterWaiting: now - lastAcknowledgement))
-            if first == node { node += 1 }
+            if first == node { node = NodeName(node.number + 1) }
             return
         }
         missing -= 1
         lastAcknowledgement = now
-        node = NodeName.number(in: call.node) ?? node
+        node = NodeName(typed: call.node) ?? node
         let time = now - call.began
         fastest = min(fastest ?? time, time)
         let isQuick = max(time, now - (open.first?.sent ?? now)) <= max(Self.quickAnswer, (fastest ?? time) * 3)
         clients = min(max(1, clients + (isQuick ? 1 : -1)), maxClients)
     }
 
-    private mutating func answered(transaction call: Call, at asked: Int) {
+    private mutating func answered(transaction call: Call, at asked: NodeName) {
         missing -= 1
         if call.isAcknowledged {
             lastAcknowledgement = call.ended
@@ -119,7 +119,7 @@ package struct Burst: Sendable {
         failures += 1
         guard failures >= Self.maxFailedTransactions else { return }
         pauseEnd = max(due, call.ended + Waits.pause(afterWaiting: call.ended - lastAcknowledgement))
-        if asked == node, shape?.isRandom == true { node += 1 }
+        if asked == node, shape?.isRandom == true { node = NodeName(node.number + 1) }
     }
 
     private func hasGivenUp(at now: Duration) -> Bool {

@@ -9,15 +9,15 @@ package struct ClientView: Sendable {
         package let step: ClientRequest
         package let operation: ClientOperation
         /// The nodes to ask, one after the other while they refuse.
-        package let order: [Int]
+        package let order: [NodeName]
     }
 
     private let needs: CheckerNeeds
-    private var formerLeader: Int?
+    private var formerLeader: NodeName?
     /// The latest value of each key that a client has written or read.
     private var latest: [String: String] = [:]
     private var retries = 0
-    package private(set) var leader: Int
+    package private(set) var leader: NodeName
     package private(set) var calls: [Call] = []
 
     package init(after start: FirstWrite.Start, _ needs: CheckerNeeds) {
@@ -30,10 +30,10 @@ package struct ClientView: Sendable {
     /// another role goes to any member that takes it.
     package func firstAttempt(at step: ClientRequest, _ roster: Roster) -> Try {
         let nodes = step.value == nil ? roster.readers : roster.writers
-        let named = step.node.number(leader: leader, before: formerLeader, in: roster)
+        let named = step.node.node(leader: leader, before: formerLeader, in: roster)
         let roles = step.value == nil ? roster.cast.ofReads : roster.cast.ofWrites
         let hasOtherRole = roster.cast.nodes(in: roles, among: [named]).isEmpty
-        let node = nodes.contains(named) ? named : nodes[(hasOtherRole ? named : nodes.count - 1) % nodes.count]
+        let node = nodes.contains(named) ? named : nodes[(hasOtherRole ? named.number : nodes.count - 1) % nodes.count]
         var order = step.value == nil ? [node] : [node, leader].filter(nodes.contains) + nodes
         if let search = step.leaderSearch {
             let others = nodes.filter { $0 != leader || !search.wantsNew }
@@ -52,7 +52,7 @@ package struct ClientView: Sendable {
 
     private mutating func learn(from call: Call, writing written: String?) {
         guard call.isAcknowledged else { return }
-        if !call.isRead, let node = NodeName.number(in: call.node), node != leader {
+        if !call.isRead, let node = NodeName(typed: call.node), node != leader {
             (formerLeader, leader) = (leader, node)
         }
         // Only values of the hunt may go into a request.

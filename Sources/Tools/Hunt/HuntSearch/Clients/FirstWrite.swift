@@ -10,7 +10,7 @@ package struct FirstWrite: Sendable {
     /// The state in which a story finds the cluster.
     package struct Start: Sendable {
         /// The node that has acknowledged the write.
-        package var leader = 1
+        package var leader = NodeName.first
         /// Has the values that were written.
         package var history = History()
         /// How long the ready nodes took to acknowledge any write.
@@ -48,7 +48,9 @@ package struct FirstWrite: Sendable {
     package var hidesOldData: Bool { keep.needs.writes == .replace || start.history.habits.contains(.replacesValues) }
 
     /// Returns the value to write, and the nodes to try.
-    package mutating func nextWrite(among nodes: some RandomAccessCollection<Int>) -> (value: String, order: [Int]) {
+    package mutating func nextWrite(among nodes: some RandomAccessCollection<NodeName>) -> (
+        value: String, order: [NodeName]
+    ) {
         let attempts = start.history.earlier.count
         latestValue = attempts == 0 ? "v0" : OwnWrite.warmUp.value(attempts - 1)
         // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
@@ -82,7 +84,7 @@ package struct FirstWrite: Sendable {
         }
         start.history.initial = keep.needs.writes == .identify ? write.answer.values.first ?? latestValue : latestValue
         start.history.firstLeader = write.node
-        start.leader = NodeName.number(in: write.node) ?? 1
+        start.leader = NodeName(typed: write.node) ?? .first
         start.timeOfLostWrites = write.began - start.firstWriteDelay
         start.writeTime = write.ended - write.began
         return .begin

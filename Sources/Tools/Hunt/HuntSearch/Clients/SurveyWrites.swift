@@ -12,23 +12,23 @@ package struct SurveyWrites: Sendable {
     private static let minLedRounds = 3
     private static let minSharedRounds = 2
 
-    private let nodes: [Int]
+    private let nodes: [NodeName]
     private let waits: Waits
     /// The nodes that have acknowledged a write, for each round.
-    private var writers: [Set<Int>] = []
+    private var writers: [Set<NodeName>] = []
     package private(set) var rounds: [[Call]] = []
 
-    package init(among nodes: some Sequence<Int>, _ waits: Waits) {
+    package init(among nodes: some Sequence<NodeName>, _ waits: Waits) {
         self.nodes = Array(nodes)
         self.waits = waits
     }
 
     private var isShared: Bool { writers.count { $0.count > 1 } >= Self.minSharedRounds }
-    private var latestWriters: Set<Int> { writers.last { !$0.isEmpty } ?? [] }
+    private var latestWriters: Set<NodeName> { writers.last { !$0.isEmpty } ?? [] }
     var hasLeader: Bool { nodes.count > 1 && !isShared && latestWriters.count == 1 }
 
     /// The nodes of the next round: the latest writer, and others in turn.
-    package var nextNodes: [Int] {
+    package var nextNodes: [NodeName] {
         let known = latestWriters.sorted().prefix(1)
         let others = nodes.filter { !known.contains($0) }
         let count = min(Self.nodesInRound - known.count, others.count)
@@ -37,13 +37,13 @@ package struct SurveyWrites: Sendable {
 
     package mutating func saw(_ round: [Call]) {
         rounds.append(round)
-        writers.append(Set(round.filter(\.isAcknowledged).compactMap { NodeName.number(in: $0.node) }))
+        writers.append(Set(round.filter(\.isAcknowledged).compactMap { NodeName(typed: $0.node) }))
     }
 
     private func refersToWriter(_ write: Call) -> Bool {
         let words = write.answer.text.split { !$0.isLetter && !$0.isNumber && $0 != "-" }
         return write.outcome == .refused && write.answer.isFromNode
-            && latestWriters.contains { words.contains(NodeName.name(of: $0)[...]) }
+            && latestWriters.contains { words.contains($0.text[...]) }
     }
 
     /// Returns whether the rounds so far are enough.

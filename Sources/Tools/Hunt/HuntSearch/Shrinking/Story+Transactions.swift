@@ -23,7 +23,7 @@ extension Story {
                     let accesses = steps.map {
                         TransactionShape.Access(isRead: $0.isRead, key: (keys.firstIndex(of: $0.key) ?? 0) + 1)
                     }
-                    let node = Title.node(min(NodeName.number(in: call.node) ?? 1, nodes))
+                    let node = Title.node(min(NodeName(typed: call.node) ?? .first, NodeName(nodes)))
                     return ClientRequest(
                         at: 0,
                         running: count,

@@ -1,5 +1,6 @@
 import HuntModel
 import HuntStories
+import Supervision
 
 /// The stories that a ``Shrinker`` tries in place of one that has broken a promise.
 extension Story {
@@ -135,7 +136,7 @@ extension Story {
 
 extension Fault {
     /// Returns the variants of the fault that lack one of its details.
-    func simpler(firstMember: Int = 1) -> [Fault] {
+    func simpler(firstMember: NodeName = .first) -> [Fault] {
         let changes: [(inout Fault) -> Void] = [
             // A race ends by itself, so its length is only a limit.
             { if $0.race == nil { $0.length = min($0.length, Self.moment) } },

@@ -5,10 +5,10 @@ import Supervision
 /// A fault that has begun, with nodes in place of titles.
 package struct ActiveFault: Equatable, Sendable {
     /// Shows whether links can have faults, without doing harm.
-    package static let slightDelay = ActiveFault(Fault(kind: .delay, at: 0, length: 1, amount: 1), leader: 1)
+    package static let slightDelay = ActiveFault(Fault(kind: .delay, at: 0, length: 1, amount: 1), leader: .first)
 
     package let fault: Fault
-    package var nodes: [Int]
+    package var nodes: [NodeName]
     package let message: HeldMessage?
     /// The call on a file at which the fault has begun.
     package let call: HeldMessage?
@@ -16,24 +16,24 @@ package struct ActiveFault: Equatable, Sendable {
     /// How much longer than planned the fault has lasted, because the story has waited or was late.
     package var overtime = Duration.zero
     /// The nodes that run the old version once this fault has happened; nil in a hunt with one version.
-    var oldNodes: [Int]?
+    var oldNodes: [NodeName]?
     private var isSubstitute = false
 
-    package init(_ fault: Fault, leader: Int, in roster: Roster? = nil, message: HeldMessage? = nil) {
+    package init(_ fault: Fault, leader: NodeName, in roster: Roster? = nil, message: HeldMessage? = nil) {
         self.fault = fault
         self.message = fault.fileCall == nil ? message : nil
         call = fault.fileCall == nil ? nil : message
         let titles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.titles
-        nodes = titles.flatMap { title -> [Int] in
+        nodes = titles.flatMap { title -> [NodeName] in
             if fault.kind.targets == .nobody { return [] }
             let takesMany = fault.kind.targets == .group || fault.kind.targets == .nodesOrAll
             if takesMany, let all = title.role.flatMap({ roster?.members(of: $0) }), !all.isEmpty { return all }
-            return [title.number(leader: leader, in: roster, message: message)]
+            return [title.node(leader: leader, in: roster, message: message)]
         }
     }
 
     /// Moves the fault to a node that does not have the planned title.
-    mutating func substitute(_ node: Int) {
+    mutating func substitute(_ node: NodeName) {
         nodes = [node]
         isSubstitute = true
     }
@@ -42,14 +42,11 @@ package struct ActiveFault: Equatable, Sendable {
     var amount: Int { fault.amount }
 
     /// Returns whether this fault has done what the wire reports.
-    func explains(_ contact: FaultContact) -> Bool {
-        guard let from = NodeName.number(in: contact.from), let to = NodeName.number(in: contact.to) else {
-            return false
-        }
-        return kind.effect.contact == contact.effect && concerns(from: from, to: to)
+    package func explains(_ contact: FaultContact) -> Bool {
+        kind.effect.contact == contact.effect && concerns(from: contact.from, to: contact.to)
     }
 
-    func concerns(from: Int, to: Int) -> Bool {
+    func concerns(from: NodeName, to: NodeName) -> Bool {
         switch kind.effect {
         case .nodes, .hold, .race, .members, .command: false
         case .partition: nodes.contains(from) != nodes.contains(to)
@@ -59,7 +56,7 @@ package struct ActiveFault: Equatable, Sendable {
     }
 
     /// Returns the state of all links under these faults together.
-    package static func network(under active: [ActiveFault], nodes: some Collection<Int>) -> Faults {
+    package static func network(under active: [ActiveFault], nodes: some Collection<NodeName>) -> Faults {
         var network = Faults()
         network.revision = nil
         // The page draws partitions, so the first cut is set as one. `divide` fails if the cut names all nodes, and
@@ -67,20 +64,21 @@ package struct ActiveFault: Equatable, Sendable {
         for cut in active {
             guard case .partition(let silently) = cut.kind.effect else { continue }
             let sides = [true, false].map { side in nodes.filter { cut.nodes.contains($0) == side } }
-            try? network.divide(into: sides.map { $0.map(nodeName) }, silently: silently)
+            try? network.divide(into: sides, silently: silently)
             break
         }
         for from in nodes {
-            for to in nodes where from != to && !network.isCut(nodeName(from), nodeName(to)) {
+            for to in nodes where from != to && !network.isCut(from, to) {
                 let faults = active.filter { $0.concerns(from: from, to: to) }.map(\.fault)
                 // Only a link from a node to itself would be refused.
-                if !faults.isEmpty { try? apply(faults, from: nodeName(from), to: nodeName(to), in: &network) }
+                if !faults.isEmpty { try? apply(faults, from: from, to: to, in: &network) }
             }
         }
         return network
     }
 
-    private static func apply(_ faults: [Fault], from: String, to: String, in network: inout Faults) throws(FaultError)
+    private static func apply(_ faults: [Fault], from: NodeName, to: NodeName, in network: inout Faults)
+        throws(FaultError)
     {
         var link = LinkImpairment.none
         for fault in faults {
@@ -109,21 +107,21 @@ extension ActiveFault {
     var ending: Sentence? { kind.ending?(self) }
 
     /// The name of the first node, for requests to the daemon.
-    var node: String { nodeName(nodes[0]) }
-    var firstNode: Sentence { mention(nodes[0]) }
-    var names: Sentence { .list(nodes.map(mention)) }
+    package var node: NodeName { nodes[0] }
+    var firstNode: Sentence { Sentence.node(nodes[0]) }
+    var names: Sentence { .list(nodes.map(Sentence.node)) }
 
     /// The nodes with their titles, as in "the leader node-1 and node-3".
     var who: Sentence {
         if fault.titles.isEmpty || isSubstitute { return nodes.count == 1 ? firstNode : "all nodes" }
         if fault.titles.count != nodes.count { return names }
-        return .list(zip(nodes, fault.titles).map { $1 == .leader ? "the leader \(mention($0))" : mention($0) })
+        return .list(zip(nodes, fault.titles).map { $1 == .leader ? "the leader \(node: $0)" : Sentence.node($0) })
     }
 
     /// The call at which the fault has begun, as in " just before it renames snapshot.new"; empty without one.
     var moment: Sentence {
         guard let call, let trigger = fault.trigger, let operation = trigger.fileCall?.operation else { return "" }
-        let subject = nodes == [call.from] ? "it" : mention(call.from)
+        let subject = nodes == [call.from] ? "it" : Sentence.node(call.from)
         let verb = operation == .unlink ? "deletes" : "\(operation.rawValue)s"
         let details = [
             trigger.isAcrossSectors ? "an append has crossed a sector boundary" : nil,
@@ -138,16 +136,19 @@ extension ActiveFault {
         return " \(timing) \(action)\(place)"
     }
 
-    var way: Sentence { nodes.isEmpty ? "between all nodes" : "from \(firstNode) to \(mention(nodes[1]))" }
+    var way: Sentence { nodes.isEmpty ? "between all nodes" : "from \(firstNode) to \(node: nodes[1])" }
     var linksRecover: Sentence { "messages \(way) pass as usual again" }
-    var subject: Sentence { message.map { "\(possessive($0.from)) \($0.name) to \(mention($0.to))" } ?? "a message" }
+    var subject: Sentence {
+        message.map { "\(Sentence.possessive(of: $0.from)) \($0.name) to \(node: $0.to)" } ?? "a message"
+    }
     var datagrams: String { traffic == .messages ? "messages" : "datagrams" }
 
     var version: ProgramVersion? { oldNodes.map { $0.contains(nodes[0]) ? .old : .new } }
 
     var versions: Sentence {
         guard let oldNodes, !oldNodes.isEmpty else { return "now all nodes have the new version" }
-        return "now \(Sentence.few(oldNodes.map(mention))) \(oldNodes.count == 1 ? "has" : "have") the old version"
+        return
+            "now \(Sentence.few(oldNodes.map(Sentence.node))) \(oldNodes.count == 1 ? "has" : "have") the old version"
     }
 
     var length: String {
@@ -155,11 +156,3 @@ extension ActiveFault {
         return time <= .milliseconds(Fault.moment) ? "a moment" : ReadableText.span(time)
     }
 }
-
-package func nodeName(_ node: Int) -> String { NodeName.name(of: node) }
-
-/// Names a node in a sentence.
-func mention(_ node: Int) -> Sentence { .node(nodeName(node)) }
-
-/// Returns the possessive form of a node's name, such as `node-3's`.
-func possessive(_ node: Int) -> Sentence { .possessive(of: nodeName(node)) }

@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 extension Fault {
     /// How a kind of fault acts on the cluster.
@@ -80,7 +81,7 @@ extension Fault {
         /// The other active faults.
         struct Overlap {
             /// The nodes that they keep without a process.
-            let dead: Set<Int>
+            let dead: Set<NodeName>
             /// The latest of them that has the same kind and nodes.
             let twin: Fault?
         }

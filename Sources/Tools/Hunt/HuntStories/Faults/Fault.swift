@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 /// Something that goes wrong for a while.
 package struct Fault: Hashable, Sendable {
@@ -89,5 +90,5 @@ package struct Fault: Hashable, Sendable {
     var isRestartInRace: Bool { length == 0 }
 
     /// Returns the kill with which this race restarts a node.
-    package func restart(of node: Int) -> Fault { Fault(kind: .kill, at: at, length: 0, titles: [.node(node)]) }
+    package func restart(of node: NodeName) -> Fault { Fault(kind: .kill, at: at, length: 0, titles: [.node(node)]) }
 }

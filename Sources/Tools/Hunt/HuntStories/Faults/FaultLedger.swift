@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 /// Chooses the API calls that begin and end each fault, and records the fault's effect.
 ///
@@ -28,7 +29,7 @@ package struct FaultLedger: Sendable {
     package struct Loss: Sendable {
         /// The number of its fault.
         package let number: Int
-        package let node: String
+        package let node: NodeName
         package let began: Duration
         package let isWipe: Bool
     }
@@ -128,7 +129,7 @@ package struct FaultLedger: Sendable {
         if case .failed(let reason) = outcome { hookFailure = reason }
         let isHandedOver = roster.announcesLeave(of: ended.node) && outcome == .complete && ended.isAttemptUndisturbed
         if ended.direction == .leave, !isHandedOver {
-            loss = Loss(number: ended.number, node: nodeName(ended.node), began: ended.began, isWipe: false)
+            loss = Loss(number: ended.number, node: ended.node, began: ended.began, isWipe: false)
         }
         guard hookFailure == nil, progress.hasStarted else { return [] }
         records[ended.number]?.hadEffect = true
@@ -136,7 +137,7 @@ package struct FaultLedger: Sendable {
         roster.completeChange()
         guard ended.direction == .leave else { return [] }
         // The folder stays for its log and its id, and so that no newcomer gets the number.
-        return [Order(call: .removal(of: nodeName(ended.node), keepsFolder: true), subject: .members)]
+        return [Order(call: .removal(of: ended.node.text, keepsFolder: true), subject: .members)]
     }
 
     private func memberOrders(beginning fault: ActiveFault) -> [Order] {
@@ -198,11 +199,11 @@ package struct FaultLedger: Sendable {
     private func twins(of fault: ActiveFault) -> [Int] { numbers { $0.kind == fault.kind && $0.nodes == fault.nodes } }
 
     /// The nodes that the active faults keep without a process.
-    private var dead: Set<Int> { Set(numbers(where: \.kind.kills).flatMap { self[$0]?.nodes ?? [] }) }
+    private var dead: Set<NodeName> { Set(numbers(where: \.kind.kills).flatMap { self[$0]?.nodes ?? [] }) }
 
     /// Returns the dead nodes when a fault begins. A node that is being stopped still lives if it makes a call or
     /// sends a message.
-    private func dead(at fault: ActiveFault) -> Set<Int> {
+    private func dead(at fault: ActiveFault) -> Set<NodeName> {
         let stopping = numbers {
             $0.kind.nodeEffect?.comeback != nil && $0.nodes.first == (fault.call ?? fault.message)?.from
         }
@@ -253,11 +254,11 @@ package struct FaultLedger: Sendable {
     }
 
     /// Returns the orders that start a node, and give its new process the settings of the active faults.
-    private func restartOrders(of node: Int, after ended: ActiveFault) -> [Order] {
+    private func restartOrders(of node: NodeName, after ended: ActiveFault) -> [Order] {
         // Under other faults the node may never get ready.
         let timeToReady = active.isEmpty ? profile.recoveryTime : profile.startTime
         let waits = ended.kind.nodeEffect?.comeback != nil
-        var calls = [APICall(.start, on: nodeName(node)) { $0.timeToReady = waits ? timeToReady : nil }]
+        var calls = [APICall(.start, on: node) { $0.timeToReady = waits ? timeToReady : nil }]
         for number in numbers(where: { $0.kind.nodeEffect?.process == .altered && $0.nodes.contains(node) }) {
             guard let fault = self[number], twins(of: fault).last == number else { continue }
             calls += fault.kind.nodeEffect?.begin(fault, .init(dead: dead, twin: nil)) ?? []

@@ -1,3 +1,5 @@
+import Supervision
+
 /// The facts that faults need about a program. `Profile` supplies and documents them.
 package protocol FaultProfile: Sendable {
     var nodes: Int { get }
@@ -15,5 +17,5 @@ extension FaultProfile {
     /// The number of nodes including the jobs, as the first line of a story gives it.
     package var size: Int { nodes + cast.jobs.count }
     /// The members with which a life begins. Jobs leave gaps in their numbers.
-    package var founders: [Int] { (1...size).filter { !cast.jobs.contains($0) } }
+    package var founders: [NodeName] { NodeName.upTo(size).filter { !cast.jobs.contains($0) } }
 }

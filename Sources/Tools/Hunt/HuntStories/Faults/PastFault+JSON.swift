@@ -1,5 +1,6 @@
 import ControlAPI
 import JSON
+import Supervision
 
 extension PastFault {
     /// - Parameters:
@@ -8,7 +9,7 @@ extension PastFault {
     package func json(ids: NodeLabels, labels: NodeLabels) -> JSONValue {
         var members: JSONObject = [
             "kind": .string(kind.jsonName), "name": .string(kind.name), "effect": .string(kind.effect.name),
-            "nodes": .strings(active.nodes.map { ids.label(of: nodeName($0)) }),
+            "nodes": .strings(active.nodes.map { ids.label(of: $0) }),
             "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hadEffect),
             "text": .string(beginning.text(with: ids)),
         ]
@@ -26,7 +27,7 @@ extension PastFault {
 
 extension HeldMessage {
     fileprivate func json(at time: Duration?) -> JSONValue {
-        var members: JSONObject = ["from": .string(nodeName(from)), "to": .string(nodeName(to)), "name": .string(name)]
+        var members: JSONObject = ["from": .node(from), "to": .node(to), "name": .string(name)]
         members["at"] = time.map(JSONValue.microseconds)
         return .object(members)
     }
@@ -35,7 +36,7 @@ extension HeldMessage {
 extension RaceRecord.Hold {
     fileprivate var json: JSONValue {
         [
-            "from": .string(nodeName(from)), "to": .string(nodeName(to)), "type": .optional(type, JSONValue.string),
+            "from": .node(from), "to": .node(to), "type": .optional(type, JSONValue.string),
             "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound),
         ]
     }

@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Supervision
 
 /// One line in the account of a life.
 package struct ToldStep: Sendable {
@@ -57,7 +58,7 @@ extension [PastFault] {
 
     /// Returns a sentence for each run of moves in which a race has let one sender's messages through.
     private func moves(of fault: PastFault) -> [(at: Duration, text: Sentence)] {
-        var runs: [(first: RaceRecord.Pass, receivers: [Int])] = []
+        var runs: [(first: RaceRecord.Pass, receivers: [NodeName])] = []
         for pass in fault.race?.passes ?? [] where !mayBeLost(pass, in: fault) {
             guard let (first, receivers) = runs.last,
                 (first.message.from, first.message.name) == (pass.message.from, pass.message.name),
@@ -69,8 +70,8 @@ extension [PastFault] {
             if !receivers.contains(pass.message.to) { runs[runs.count - 1].receivers.append(pass.message.to) }
         }
         return runs.map { first, receivers in
-            let subject: Sentence = "\(possessive(first.message.from)) \(first.message.name)"
-            let deed: Sentence = "\(subject) is let through to \(Sentence.list(receivers.map(mention)))"
+            let subject: Sentence = "\(Sentence.possessive(of: first.message.from)) \(first.message.name)"
+            let deed: Sentence = "\(subject) is let through to \(Sentence.list(receivers.map(Sentence.node)))"
             return (first.at, deed + (first.areSeveral ? ", together with what followed it" : ""))
         }
     }

@@ -32,7 +32,9 @@ package struct PastFault: Sendable {
     }
 
     /// Returns whether this fault excuses every exit of the node, as a disk error does.
-    package func allowsExit(of node: String) -> Bool { kind.nodeEffect?.endsInRestart == true && active.node == node }
+    package func allowsExit(of node: String) -> Bool {
+        kind.nodeEffect?.endsInRestart == true && active.node.text == node
+    }
 
     /// Returns whether this is an earlier command of hunt.yaml, which may have told a node to shut down.
     package func mayAskForExit(before moment: Duration) -> Bool {
@@ -44,7 +46,7 @@ package struct PastFault: Sendable {
     ///
     /// - Parameter faults: all faults of the run. A process that was started after a clock fault has not seen the jump.
     package func excusesError(of node: String, at moment: Duration, among faults: [PastFault]) -> Bool {
-        guard active.node == node, time.lowerBound - .milliseconds(1) <= moment else { return false }
+        guard active.node.text == node, time.lowerBound - .milliseconds(1) <= moment else { return false }
         guard kind == .clock else { return kind == .leave }
         return !faults.contains { other in
             other.replacesProcess(of: node) && other.time.lowerBound < moment && other.time.upperBound > time.upperBound
@@ -52,7 +54,7 @@ package struct PastFault: Sendable {
     }
 
     private func replacesProcess(of node: String) -> Bool {
-        (kind.kills || kind.nodeEffect?.endsInRestart == true) && active.nodes.map(nodeName).contains(node)
+        (kind.kills || kind.nodeEffect?.endsInRestart == true) && active.nodes.contains { $0.text == node }
     }
 
     package var kind: Fault.Kind { active.fault.kind }

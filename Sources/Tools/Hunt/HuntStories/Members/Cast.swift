@@ -1,10 +1,11 @@
 import ClusterConfig
+import Supervision
 
 /// Maps nodes to roles, and limits a hunt's requests and faults to roles. A cluster without roles leaves it empty.
 package struct Cast: Sendable {
-    package var ofNode: [Int: NodeRole] = [:]
+    package var ofNode: [NodeName: NodeRole] = [:]
     /// The nodes that have run to their end before a story begins. They are no members.
-    package var jobs: Set<Int> = []
+    package var jobs: Set<NodeName> = []
     /// The roles whose `directory` lies outside their nodes' folders. A wipe would leave their data, so they get none.
     package var workingElsewhere: Set<String?> = []
     /// The roles at which clients write and read; nil for all.
@@ -19,11 +20,11 @@ package struct Cast: Sendable {
 
     package init() {}
 
-    package func role(of node: Int) -> String? { ofNode[node]?.name }
+    package func role(of node: NodeName) -> String? { ofNode[node]?.name }
 
-    package func canWipe(_ node: Int) -> Bool { !workingElsewhere.contains(role(of: node)) }
+    package func canWipe(_ node: NodeName) -> Bool { !workingElsewhere.contains(role(of: node)) }
 
-    package func nodes(in roles: Set<String>?, among nodes: some Sequence<Int>) -> [Int] {
+    package func nodes(in roles: Set<String>?, among nodes: some Sequence<NodeName>) -> [NodeName] {
         nodes.filter { RoleName.isChosen(role(of: $0), by: roles) }
     }
 

@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 /// A join or a leave in progress. Its hooks may fail while other faults last, so they run until they succeed, or until
 /// the cluster has had its time to recover.
@@ -19,7 +20,7 @@ package struct MemberChange: Sendable {
     /// The number of its fault.
     package let number: Int
     package let began: Duration
-    let node: Int
+    let node: NodeName
     let direction: Direction
     /// The last time at which another fault was active.
     private var disturbed: Duration
@@ -28,7 +29,7 @@ package struct MemberChange: Sendable {
     /// The last time at which a hook was running. A newcomer's time to get ready counts from then.
     private var lastHook = Duration.zero
 
-    init(_ direction: Direction, of node: Int, numbered number: Int, at now: Duration) {
+    init(_ direction: Direction, of node: NodeName, numbered number: Int, at now: Duration) {
         self.number = number
         self.node = node
         self.direction = direction
@@ -37,7 +38,7 @@ package struct MemberChange: Sendable {
     }
 
     /// The call that asks for the progress, and runs failed hooks again.
-    package var call: APICall { APICall(direction == .join ? .join : .leave, on: nodeName(node)) }
+    package var call: APICall { APICall(direction == .join ? .join : .leave, on: node) }
 
     /// Whether no other fault was active since the latest attempt of the hooks began. Each failure begins an attempt.
     var isAttemptUndisturbed: Bool { !wasDisturbed || failures > 0 }

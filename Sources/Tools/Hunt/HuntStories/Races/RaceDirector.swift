@@ -1,3 +1,5 @@
+import Supervision
+
 /// Enforces the order of a ``Race`` by setting and releasing traps on the links.
 ///
 /// All messages of the race's type wait. So does everything from `first` and `second` once they are known, because their
@@ -6,8 +8,8 @@
 package struct RaceDirector: Sendable {
     package struct Trap: Equatable, Sendable {
         package let id: Int
-        package let from: Int
-        package let to: Int
+        package let from: NodeName
+        package let to: NodeName
         /// Nil for any message.
         package let type: String?
         package let nth: Int
@@ -18,7 +20,7 @@ package struct RaceDirector: Sendable {
         case set(Trap)
         case release(Int)
         /// Kills a node and starts it again. Call ``restarted(at:)`` afterwards.
-        case restart(Int)
+        case restart(NodeName)
         /// All moves have happened, so the race may end early.
         case finish
     }
@@ -46,25 +48,25 @@ package struct RaceDirector: Sendable {
         /// A message waits for some node, but not yet for the preferred one.
         case hesitating
         case awaitingAnswer(trap: Int)
-        case restarting(node: Int)
+        case restarting(node: NodeName)
         /// Gives the last sender time to act on the answers.
         case lingering
         case finished
     }
 
     private let race: Race
-    private let nodes: [Int]
+    private let nodes: [NodeName]
     /// The nodes whose messages wait whatever their type, so that the others miss them.
-    private let silenced: [Int]
+    private let silenced: [NodeName]
     private let traffic: Traffic
     /// How long to wait for an answer, or for the rest of a broadcast.
     private let timeout: Duration
     private var moves: ArraySlice<Race.Move>
-    private var cast: [Race.Party: Int] = [:]
+    private var cast: [Race.Party: NodeName] = [:]
     /// The nodes that have sent the type, in order.
-    private var senders: [Int] = []
+    private var senders: [NodeName] = []
     /// The restarted nodes that may not listen yet.
-    private var starting: Set<Int> = []
+    private var starting: Set<NodeName> = []
     private var gates: [Gate] = []
     private var lastID = 0
     private var state = State.choosing
@@ -75,7 +77,7 @@ package struct RaceDirector: Sendable {
     /// When to call ``timedOut(at:)``.
     package private(set) var deadline: Duration?
 
-    package init(_ race: Race, of fault: ActiveFault, leader: Int, nodes: [Int]) {
+    package init(_ race: Race, of fault: ActiveFault, leader: NodeName, nodes: [NodeName]) {
         self.race = race
         self.nodes = nodes
         silenced = fault.nodes
@@ -208,7 +210,7 @@ package struct RaceDirector: Sendable {
     }
 
     /// Returns the message that a move may let through on a link.
-    private func message(from: Int, to: Int) -> HeldMessage? {
+    private func message(from: NodeName, to: NodeName) -> HeldMessage? {
         gates.lazy.filter { $0.purpose == .signal && $0.trap.from == from && $0.trap.to == to }.compactMap(\.held).first
             .map { HeldMessage(from: from, to: to, name: $0) }
     }
@@ -216,13 +218,13 @@ package struct RaceDirector: Sendable {
     // MARK: Parties
 
     /// The nodes without a part, those first that have not sent the type.
-    private var spares: [Int] {
+    private var spares: [NodeName] {
         let free = nodes.filter { !silenced.contains($0) && !cast.values.contains($0) }
         return free.filter { !senders.contains($0) } + senders.filter(free.contains)
     }
 
     /// Returns the node of a party, and chooses one if there is none yet. Returns nil while no node fits.
-    private mutating func assign(_ party: Race.Party) -> Int? {
+    private mutating func assign(_ party: Race.Party) -> NodeName? {
         if let node = cast[party] { return node }
         if party == .second, assign(.first) == nil { return nil }
         if case .other = party {
@@ -236,17 +238,17 @@ package struct RaceDirector: Sendable {
 
     // MARK: Traps
 
-    private mutating func holdEverything(from node: Int) {
+    private mutating func holdEverything(from node: NodeName) {
         for other in nodes where other != node { set(.hold, from: node, to: other, type: nil) }
     }
 
-    private mutating func awaitType(to node: Int) {
+    private mutating func awaitType(to node: NodeName) {
         for other in nodes where other != node {
             set(race.count > 1 ? .count : .signal, from: other, to: node, type: race.type)
         }
     }
 
-    private mutating func set(_ purpose: Gate.Purpose, from: Int, to: Int, type: String?, nth: Int = 1) {
+    private mutating func set(_ purpose: Gate.Purpose, from: NodeName, to: NodeName, type: String?, nth: Int = 1) {
         lastID += 1
         let trap = Trap(id: lastID, from: from, to: to, type: type, nth: nth)
         gates.append(Gate(trap: trap, purpose: purpose, since: now))

@@ -1,9 +1,11 @@
+import Supervision
+
 /// What a race has done in one life. Times count from the beginning of the story.
 package struct RaceRecord: Equatable, Sendable {
     /// A time during which a trap has held the messages of one link.
     struct Hold: Equatable, Sendable {
-        let from: Int
-        let to: Int
+        let from: NodeName
+        let to: NodeName
         /// Nil for all messages.
         let type: String?
         let time: ClosedRange<Duration>

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ControlAPI
+import Supervision
 
 /// A mistake in the text of a story.
 package struct StoryError: Error, Equatable, Sendable {
@@ -38,7 +39,7 @@ extension Story {
     /// - Parameters:
     ///   - roles: the roles in cluster.yaml that a step may name.
     ///   - jobs: the role of each node that is a job.
-    package init(parsing text: String, roles: [String] = [], jobs: [Int: String] = [:]) throws(StoryError) {
+    package init(parsing text: String, roles: [String] = [], jobs: [NodeName: String] = [:]) throws(StoryError) {
         var lines = StoryLine.all(in: text, roles: roles, jobs: jobs).filter {
             !$0.words.isEmpty && !StoryMemory.isOwn($0)
         }[...]

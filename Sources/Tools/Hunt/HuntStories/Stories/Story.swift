@@ -1,4 +1,5 @@
 import Basics
+import Supervision
 
 /// What happens to a cluster in one life: the requests of clients, and the faults.
 package struct Story: Hashable, Sendable {
@@ -193,14 +194,14 @@ package struct ClientRequest: Hashable, Sendable {
 /// A message that the wire holds, so that a fault can begin before it arrives. A held call on a file has its node at both
 /// ends, and the file as its name.
 package struct HeldMessage: Equatable, Sendable {
-    package var from: Int
-    package var to: Int
+    package var from: NodeName
+    package var to: NodeName
     /// Its type, or else its size and first bytes.
     package var name: String
     /// The new name, if a rename is held.
     package var newFile: String?
 
-    package init(from: Int, to: Int, name: String) {
+    package init(from: NodeName, to: NodeName, name: String) {
         self.from = from
         self.to = to
         self.name = name

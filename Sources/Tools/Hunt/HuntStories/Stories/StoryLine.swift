@@ -1,4 +1,5 @@
 import ClusterConfig
+import Supervision
 
 /// The unread words of a line in the text of a story.
 struct StoryLine {
@@ -11,9 +12,9 @@ struct StoryLine {
     /// The whole line, with any comment.
     let text: Substring
     private let roles: [String]
-    private let jobs: [Int: String]
+    private let jobs: [NodeName: String]
 
-    init(number: Int, _ text: Substring, roles: [String] = [], jobs: [Int: String] = [:]) {
+    init(number: Int, _ text: Substring, roles: [String] = [], jobs: [NodeName: String] = [:]) {
         self.jobs = jobs
         self.roles = roles
         self.number = number
@@ -22,7 +23,7 @@ struct StoryLine {
     }
 
     /// Returns all lines of a story, including the empty ones.
-    static func all(in text: String, roles: [String] = [], jobs: [Int: String] = [:]) -> [StoryLine] {
+    static func all(in text: String, roles: [String] = [], jobs: [NodeName: String] = [:]) -> [StoryLine] {
         text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
             .map { StoryLine(number: $0 + 1, $1, roles: roles, jobs: jobs) }
     }
@@ -35,7 +36,7 @@ struct StoryLine {
 
     mutating func title(ofMessage: Bool) throws(StoryError) -> Title? {
         if let word = words.first.map(String.init),
-            let job = jobs.first(where: { [nodeName($0.key), $0.value].contains(word) })
+            let job = jobs.first(where: { [$0.key.text, $0.value].contains(word) })
         {
             let subject = word == job.value ? word : "\(word) (\(job.value))"
             throw mistake("\(subject) is a job, which gets no faults and no requests; name another node")

@@ -1,6 +1,8 @@
+import Supervision
+
 /// Names a node. Chance decides who wins an election, so a story about numbers would repeat badly where one node leads.
 package enum Title: Hashable, Sendable {
-    case node(Int)
+    case node(NodeName)
     /// The node that has acknowledged the latest write.
     case leader
     /// The node that has led before, or the leader if no other has.
@@ -23,20 +25,25 @@ package enum Title: Hashable, Sendable {
 
     package var role: String? { if case .role(let name) = self { name } else { nil } }
 
-    /// Returns the number of the node; 0 if no member has the title.
-    package func number(leader: Int, before former: Int? = nil, in roster: Roster? = nil, message: HeldMessage? = nil)
-        -> Int
+    /// Returns the node with this title; ``NodeName/nobody`` if no member has it.
+    package func node(
+        leader: NodeName,
+        before former: NodeName? = nil,
+        in roster: Roster? = nil,
+        message: HeldMessage? = nil
+    )
+        -> NodeName
     {
         switch (self, message) {
-        case (.node(let number), _): number
+        case (.node(let name), _): name
         case (.leader, _): leader
         case (.formerLeader, _): former ?? leader
         case (.follower(let place), _):
-            (roster?.writers ?? Array(1...place + 1)).filter { $0 != leader }.dropFirst(place - 1).first ?? 0
-        case (.busiest, _): roster?.byTraffic.last ?? 0
-        case (.quietest, _): roster?.byTraffic.first ?? 0
-        case (.newcomer, _): roster?.newcomer ?? 0
-        case (.role(let name), _): roster?.members(of: name).last ?? 0
+            (roster?.writers ?? NodeName.upTo(place + 1)).filter { $0 != leader }.dropFirst(place - 1).first ?? .nobody
+        case (.busiest, _): roster?.byTraffic.last ?? .nobody
+        case (.quietest, _): roster?.byTraffic.first ?? .nobody
+        case (.newcomer, _): roster?.newcomer ?? .nobody
+        case (.role(let name), _): roster?.members(of: name).last ?? .nobody
         case (.sender, let message?), (.caller, let message?): message.from
         case (.receiver, let message?): message.to
         case (.sender, nil), (.receiver, nil), (.caller, nil):
@@ -46,7 +53,7 @@ package enum Title: Hashable, Sendable {
 
     package var word: String {
         switch self {
-        case .node(let number): nodeName(number)
+        case .node(let name): name.text
         case .leader: "leader"
         case .formerLeader: "former-leader"
         case .follower(let place): "follower-\(place)"
@@ -62,6 +69,11 @@ package enum Title: Hashable, Sendable {
 
     /// Returns a title for each node.
     package static func all(nodes: Int, hasLeader: Bool) -> [Title] {
-        hasLeader ? [.leader] + (1..<nodes).map(Title.follower) : (1...nodes).map(Title.node)
+        hasLeader ? [.leader] + (1..<nodes).map(Title.follower) : NodeName.upTo(nodes).map(Title.node)
     }
+}
+
+extension NodeName {
+    /// Stands for a title that no node has. It is never a member, so a fault at it is skipped.
+    package static let nobody = NodeName(0)
 }

@@ -22,7 +22,7 @@ final class ClusterSimulation {
     private var hasEnded = false
     private var unanswered: [Int32: String] = [:]
     /// The nodes whose stop has been answered, with the pid of their last process.
-    private var stopped: [Int: Int32?] = [:]
+    private var stopped: [NodeName: Int32?] = [:]
     private var watch = WatchModeState(Layout(directory: "/nonexistent/cluster"))
     private var saves: WatchModeState.ChangedFiles = [:]
     private var story: [String] = []
@@ -128,11 +128,11 @@ final class ClusterSimulation {
         machine.checkOrderOfStops()
         machine.isFounded = cluster.parts.nodes.admission.hasMembers
         for node in nodes {
-            let (isRunning, last) = (machine.runs(node.number), machine.groups[node.number]?.pid)
+            let (isRunning, last) = (machine.runs(node.name), machine.groups[node.name]?.pid)
             machine.require(!isRunning || !node.lifecycle.isAtRest, "\(node.name) is \(node.state), but has processes")
             machine.require(isRunning || node.state != .ready, "\(node.name) is ready without a process")
             machine.require(
-                stopped[node.number] ?? last == last,
+                stopped[node.name] ?? last == last,
                 "\(node.name) has started after its stop was answered"
             )
         }
@@ -186,7 +186,7 @@ final class ClusterSimulation {
         let answer = ask(updates ? "update" : "add", "\(amount)")
         // A stop leaves a failed node failed, and an update of the present nodes tries those again.
         stopped = stopped.filter { stop in
-            amount == .present && !nodes.contains { $0.number == stop.key && $0.state == .failed }
+            amount == .present && !nodes.contains { $0.name == stop.key && $0.state == .failed }
         }
         // A plain `up` gives the present settings to a node that waits for its stop, too.
         if updates || cluster?.parts.nodes.pendingSteps.hasSteps == true {
@@ -219,12 +219,12 @@ final class ClusterSimulation {
     private var undisturbed: [SimulatedMachine.Group] {
         groups.filter {
             $0.status == nil && !$0.wasAskedToStop && !$0.signals.contains(.kill)
-                && cluster?.parts.nodes.pendingSteps.action(for: $0.settings.number) == nil
+                && cluster?.parts.nodes.pendingSteps.action(for: $0.settings.name) == nil
                 && $0.spawner?.node.membership == .member
         }
     }
 
-    private func expectOrder(among running: [SimulatedMachine.Group], named names: [String], restarting: Bool) {
+    private func expectOrder(among running: [SimulatedMachine.Group], named names: [NodeName], restarting: Bool) {
         // A reset and a removal go on by themselves, and stop nodes too.
         if unanswered.values.contains(where: { $0.hasPrefix("reset") || $0.hasPrefix("remove") }) { return }
         let stopping = running.filter { names.contains($0.settings.name) }
@@ -237,38 +237,38 @@ final class ClusterSimulation {
         let updates = [.start, .restart].contains(operation) && chance(30)
         let answers = Dictionary(
             uniqueKeysWithValues: chosen.map {
-                ($0.number, ask(operation.rawValue, $0.name + (updates ? " --update" : "")))
+                ($0.name, ask(operation.rawValue, $0.name.text + (updates ? " --update" : "")))
             }
         )
         if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
-        for node in chosen where operation == .start || operation == .restart { stopped[node.number] = nil }
+        for node in chosen where operation == .start || operation == .restart { stopped[node.name] = nil }
         for earlier in cluster?.parts.nodes.all ?? [] where operation == .start {
-            if chosen.contains(where: { $0.wanted.comesAfter(earlier.wanted) }) { stopped[earlier.number] = nil }
+            if chosen.contains(where: { $0.wanted.comesAfter(earlier.wanted) }) { stopped[earlier.name] = nil }
         }
         let before = operation == .stop || operation == .restart ? undisturbed : []
         do {
             try cluster?.requests.change(chosen, operation, updating: updates) {
                 [unowned self] node, result in
-                answers[node.number]?(result.isSuccess)
+                answers[node.name]?(result.isSuccess)
                 guard result.isSuccess, operation == .stop else { return }
-                machine.require(!machine.runs(node.number), "the stop of \(node.name) is answered while it runs")
+                machine.require(!machine.runs(node.name), "the stop of \(node.name) is answered while it runs")
                 let isBinding = cluster?.parts.activity.current == .running
-                if isBinding { stopped[node.number] = .some(machine.groups[node.number]?.pid) }
+                if isBinding { stopped[node.name] = .some(machine.groups[node.name]?.pid) }
             }
             expectOrder(among: before, named: chosen.map(\.name), restarting: operation == .restart)
         } catch {
-            for node in chosen { answers[node.number]?(false) }
+            for node in chosen { answers[node.name]?(false) }
         }
     }
 
     private func remove(_ node: Node, keepingFolder: Bool, isForced: Bool) {
         guard allows(.removeNode) else { return }
         let answer = ask("remove", "\(node.name)\(keepingFolder ? " --keep" : "")\(isForced ? " --force" : "")")
-        if keepingFolder { machine.toKeep.insert(node.number) }
+        if keepingFolder { machine.toKeep.insert(node.name) }
         cluster?.requests.remove([node], keepingFolders: keepingFolder, isForced: isForced) {
             [unowned self] _, result in
             answer(result.isSuccess)
-            let isThere = machine.folders[node.number]?.identity == node.folder
+            let isThere = machine.folders[node.name]?.identity == node.folder
             machine.require(
                 !result.isSuccess || isThere == keepingFolder,
                 "`remove` is wrong about the folder of \(node.name)"
@@ -290,7 +290,7 @@ final class ClusterSimulation {
     private func down(keepingData: Bool) {
         let answer = ask("down", keepingData ? "--keep" : "")
         // A removal is final once its hook has run, even if the node's stop still waits for a restarting store.
-        let staying = nodes.filter { $0.lifecycle.record.intent != .removed }.map(\.number)
+        let staying = nodes.filter { $0.lifecycle.record.intent != .removed }.map(\.name)
             .filter { cluster?.parts.nodes.pendingSteps.action(for: $0) != .remove }
         if keepingData {
             machine.toKeep.formUnion(staying)
@@ -313,7 +313,7 @@ final class ClusterSimulation {
         switch Int.random(in: 0..<10, using: &random) {
         case 0..<5:
             guard let group = groups.filter({ $0.status == nil }).randomElement(using: &random) else { return }
-            note("crash", group.settings.name)
+            note("crash", group.settings.name.text)
             group.status = .code(1)
             group.spawner?.groupChanged()
         case 5..<9:
@@ -328,7 +328,7 @@ final class ClusterSimulation {
 
     private func mishapWithoutDaemon() {
         guard let group = groups.filter({ $0.status == nil }).randomElement(using: &random) else { return }
-        note("crash without a daemon", group.settings.name)
+        note("crash without a daemon", group.settings.name.text)
         group.status = .code(1)
     }
 
@@ -346,7 +346,7 @@ final class ClusterSimulation {
         if group.isEmpty || group.isPaused && !isKilled { return nil }
         if isKilled || group.wasAskedToStop {
             return { [self] in
-                note(group.status == nil ? "exit" : "children exit", name)
+                note(group.status == nil ? "exit" : "children exit", name.text)
                 if group.status != nil { group.hasChildren = false }
                 group.status = group.status ?? (isKilled ? .signal(.kill) : .code(0))
                 group.spawner?.groupChanged()
@@ -354,7 +354,7 @@ final class ClusterSimulation {
         }
         guard group.status == nil, !group.isListening else { return nil }
         return { [self] in
-            note("ready", name)
+            note("ready", name.text)
             group.isListening = true
             group.hasChildren = chance(50)
             group.spawner?.node.readinessChanged(true)
@@ -391,7 +391,7 @@ final class ClusterSimulation {
         settle()
         machine.require(groups.map(\.pid) == pids, "a second update restarts a node")
         for node in nodes {
-            let (group, wanted) = (machine.groups[node.number], machine.plan.node(node.number, as: node.wanted.role))
+            let (group, wanted) = (machine.groups[node.name], machine.plan.node(node.name, as: node.wanted.role))
             machine.require(
                 group?.settings.worker == wanted.worker && group?.settings.port == wanted.port,
                 "\(node.name) keeps its old settings"

@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Supervision
 import Testing
 
 @testable import Daemon
@@ -30,12 +31,12 @@ import Testing
     private func settle(_ cluster: Cluster) {
         while cluster.turnEnded() {
             let starting = machine.groups.filter { !$1.isListening && $1.status == nil }.sorted { $0.key < $1.key }
-            if !starting.isEmpty { steps.append("start \(starting.map(\.key))") }
-            for (number, group) in starting where !crashing.contains(number) {
+            if !starting.isEmpty { steps.append("start \(starting.map(\.key.number))") }
+            for (name, group) in starting where !crashing.contains(name.number) {
                 group.isListening = true
                 group.spawner?.node.readinessChanged(true)
             }
-            for (number, group) in machine.groups where crashing.contains(number) || group.wasAskedToStop {
+            for (name, group) in machine.groups where crashing.contains(name.number) || group.wasAskedToStop {
                 group.status = .code(1)
                 group.spawner?.groupChanged()
             }
@@ -74,8 +75,8 @@ import Testing
     @Test func aLaterRestartNeitherWaitsNorCascades() throws {
         let cluster = try up(nil, roles)
         steps = []
-        for (number, operation) in [("4", Route.Operation.stop), ("1", .restart)] {
-            try cluster.requests.change([try #require(cluster.parts.nodes[number])], operation) { _, _ in }
+        for (name, operation) in [(NodeName(4), Route.Operation.stop), (1, .restart)] {
+            try cluster.requests.change([try #require(cluster.parts.nodes[name])], operation) { _, _ in }
             settle(cluster)
         }
         #expect(steps == ["start [1]"])
@@ -98,7 +99,7 @@ import Testing
         for _ in 1...3 {
             cluster.turnEnded()
             let stopping = machine.groups.filter { $1.wasAskedToStop && $1.status == nil }
-            rounds.append(stopping.keys.sorted())
+            rounds.append(stopping.keys.sorted().map(\.number))
             for group in stopping.values {
                 group.status = .code(0)
                 group.spawner?.groupChanged()

@@ -54,16 +54,16 @@ final class SimulatedMachine {
 
     struct Hook {
         let name: String
-        let node: Int
+        let node: NodeName
         let done: (NodeCommand.Result) -> Void
     }
 
     /// What the user edits.
     var plan = ClusterPlan()
     var versions = (program: 0, file: 0)
-    var groups: [Int: Group] = [:]
-    var folders: [Int: Folder] = [:]
-    var foreign: Set<Int> = []
+    var groups: [NodeName: Group] = [:]
+    var folders: [NodeName: Folder] = [:]
+    var foreign: Set<NodeName> = []
     var stateFile: ClusterRecord?
     var hook: Hook?
     /// The stop signals that an update may have given to running processes.
@@ -71,7 +71,7 @@ final class SimulatedMachine {
     var refusesSpawns = false
     var checksPorts = true
     /// The nodes whose folders a request has asked to keep.
-    var toKeep: Set<Int> = []
+    var toKeep: Set<NodeName> = []
     /// Whether the cluster had members at the end of the last turn, and none can have left since.
     var isFounded = false
     var isGoingDown = false
@@ -91,7 +91,7 @@ final class SimulatedMachine {
         return serial
     }
 
-    func runs(_ number: Int) -> Bool { groups[number]?.isEmpty == false }
+    func runs(_ number: NodeName) -> Bool { groups[number]?.isEmpty == false }
 
     /// Checks that no process of the latest request has got its stop signal while one of a later role is left.
     func checkOrderOfStops() {
@@ -103,10 +103,10 @@ final class SimulatedMachine {
     }
 
     func spawn(_ node: NodeSettings, _ id: SpawnID) -> Group {
-        let folder = folders[node.number]
-        require(!runs(node.number), "\(node.name) starts before its earlier processes have exited")
+        let folder = folders[node.name]
+        require(!runs(node.name), "\(node.name) starts before its earlier processes have exited")
         require(folder != nil, "\(node.name) starts without a folder")
-        require(stateFile?.nodes.contains { $0.number == node.number } == true, "\(node.name) starts unrecorded")
+        require(stateFile?.nodes.contains { $0.name == node.name } == true, "\(node.name) starts unrecorded")
         require(!node.hooks.givesIDs || node.id == .known(folder?.id ?? ""), "\(node.name) starts without its id")
         let isNeeded = groups.values.contains { !$0.isEmpty && $0.settings.comesAfter(node) }
         require(!isGoingDown || isNeeded, "\(node.name) starts while the cluster goes down")
@@ -114,9 +114,9 @@ final class SimulatedMachine {
         require(folder?.role == node.role, "\(node.name) has changed its role")
         let holder = groups.values.first { !$0.isEmpty && $0.settings.port == node.port && !$0.isGuessed }
         require(holder == nil || !checksPorts, "\(node.name) starts while another node holds its port")
-        if let place = together.starting.firstIndex(where: { $0.number == node.number }) {
+        if let place = together.starting.firstIndex(where: { $0.name == node.name }) {
             for earlier in together.stopping.map(\.settings) where node.comesAfter(earlier) {
-                let isBack = groups[earlier.number].map { new in
+                let isBack = groups[earlier.name].map { new in
                     new.isListening && !together.stopping.contains { $0 === new }
                 }
                 require(isBack == true, "\(node.name) starts before \(earlier.name) is ready")
@@ -125,8 +125,8 @@ final class SimulatedMachine {
         }
         let group = Group(node, id, pid: nextSerial())
         group.versions = (versions.program, folder?.file ?? 0)
-        groups[node.number] = group
-        folders[node.number]?.hasRun = true
+        groups[node.name] = group
+        folders[node.name]?.hasRun = true
         return group
     }
 }
@@ -142,7 +142,7 @@ extension SimulatedMachine: NodeStore {
     )
         -> FileChanges
     {
-        let isCurrent = folders[node.settings.number]?.file == versions.file
+        let isCurrent = folders[node.settings.name]?.file == versions.file
         var changes = FileChanges()
         if !isCurrent { changes.edited = [NodeFile(path: "file", contents: [])] }
         return changes
@@ -150,13 +150,13 @@ extension SimulatedMachine: NodeStore {
 
     func install(_ changes: FileChanges, in node: StoredNode) {
         require(
-            changes.edited.isEmpty || !runs(node.settings.number),
+            changes.edited.isEmpty || !runs(node.settings.name),
             "a file of \(node.name) is replaced under its processes"
         )
-        if !changes.edited.isEmpty { folders[node.settings.number]?.file = versions.file }
+        if !changes.edited.isEmpty { folders[node.settings.name]?.file = versions.file }
     }
 
-    func survey(besides known: Set<Int>, by plan: ClusterPlan) -> FolderSurvey {
+    func survey(besides known: Set<NodeName>, by plan: ClusterPlan) -> FolderSurvey {
         var survey = FolderSurvey()
         for number in foreign { survey.entries[number] = .foreign(isUsers: true) }
         for (number, folder) in folders where !known.contains(number) {
@@ -175,9 +175,9 @@ extension SimulatedMachine: NodeStore {
         throws(APIError)
     {
         let new = plan.nodes.map { node, folder in
-            let isFree = folders[node.number] == nil && !foreign.contains(node.number)
+            let isFree = folders[node.name] == nil && !foreign.contains(node.name)
             require(isFree || folder != .fromTemplate, "the folder of \(node.name) is overwritten")
-            return StoredNode(settings: node, folder: folders[node.number]?.identity ?? .id("\(nextSerial())"))
+            return StoredNode(settings: node, folder: folders[node.name]?.identity ?? .id("\(nextSerial())"))
         }
         do {
             try record(new.map { NewFolder(node: $0) })
@@ -185,7 +185,7 @@ extension SimulatedMachine: NodeStore {
             throw APIError(.internalError, "\(error)")
         }
         for node in new {
-            let number = node.settings.number
+            let number = node.settings.name
             let kept = folders[number]
             let role = kept?.role ?? node.settings.role
             folders[number] = Folder(
@@ -206,7 +206,7 @@ extension SimulatedMachine: NodeStore {
     func recordCreation(_ isCreated: Bool) {}
 
     func delete(_ node: StoredNode, into entry: BinEntry?) -> NodeFolders.Deletion {
-        let number = node.settings.number
+        let number = node.settings.name
         require(!runs(number), "the folder of \(node.name) is deleted under its processes")
         require(!toKeep.contains(number), "the folder of \(node.name) is deleted, although it was to be kept")
         require(folders[number]?.identity == node.folder, "another folder than that of \(node.name) is deleted")
@@ -215,12 +215,12 @@ extension SimulatedMachine: NodeStore {
     }
 
     func renew(_ node: StoredNode, among all: [NodeSettings]) {
-        require(!runs(node.settings.number), "the folder of \(node.name) is renewed under its processes")
+        require(!runs(node.settings.name), "the folder of \(node.name) is renewed under its processes")
         isFounded = false
-        folders[node.settings.number] = Folder(
+        folders[node.settings.name] = Folder(
             identity: node.folder,
             role: node.settings.role,
-            id: folders[node.settings.number]?.id
+            id: folders[node.settings.name]?.id
         )
     }
 
@@ -229,14 +229,14 @@ extension SimulatedMachine: NodeStore {
     func saveSetup(of node: StoredNode) {}
 
     func markAsKept(_ node: StoredNode) {
-        folders[node.settings.number]?.isKept = true
+        folders[node.settings.name]?.isKept = true
         isFounded = false
     }
 
-    func recordRole(of node: StoredNode) { folders[node.settings.number]?.role = node.settings.role }
+    func recordRole(of node: StoredNode) { folders[node.settings.name]?.role = node.settings.role }
 
     func recover(_ node: StoredNode) -> Bool {
-        folders[node.settings.number]?.identity == node.folder
+        folders[node.settings.name]?.identity == node.folder
     }
 
     // Nobody but the daemon touches a folder.
@@ -246,8 +246,8 @@ extension SimulatedMachine: NodeStore {
     func pathsInProject(of template: TemplatePlan) -> [String] { [] }
     func requireOwnFolders(of nodes: [StoredNode]) {}
     func wipe(_ node: StoredNode, among all: [NodeSettings]) {}
-    func reclaimFolders(upTo size: Int, besides known: Set<Int>) -> [Int: FolderIdentity] { [:] }
-    func repairRecords(of nodes: [StoredNode]) -> Set<Int> { [] }
+    func reclaimFolders(upTo size: Int, besides known: Set<NodeName>) -> [NodeName: FolderIdentity] { [:] }
+    func repairRecords(of nodes: [StoredNode]) -> Set<NodeName> { [] }
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) -> Bool { false }
     func clearLeftovers() -> [String] { [] }
     func foreignFolders(besides named: [String]) -> [String] { [] }
@@ -255,15 +255,15 @@ extension SimulatedMachine: NodeStore {
 }
 
 extension SimulatedMachine: IDStore {
-    func id(of node: NodeSettings) -> String? { folders[node.number].flatMap { $0.isComplete ? $0.id : nil } }
+    func id(of node: NodeSettings) -> String? { folders[node.name].flatMap { $0.isComplete ? $0.id : nil } }
 
     func firstUninitialised(among pending: [StoredNode]) -> Int? {
-        pending.firstIndex { folders[$0.settings.number]?.id == nil }
+        pending.firstIndex { folders[$0.settings.name]?.id == nil }
     }
 
     func save(_ id: String, of node: NodeSettings, among all: [NodeSettings]) -> String? {
-        require(folders[node.number]?.id == nil, "\(node.name) gets a second id")
-        folders[node.number]?.id = id
+        require(folders[node.name]?.id == nil, "\(node.name) gets a second id")
+        folders[node.name]?.id = id
         return nil
     }
 
@@ -273,7 +273,7 @@ extension SimulatedMachine: IDStore {
     func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String { "" }
 
     func complete(_ pending: [StoredNode], among all: [NodeSettings], isFirst: Bool) -> [(id: String, isNew: Bool)] {
-        for node in pending { folders[node.settings.number]?.isComplete = true }
-        return pending.map { (folders[$0.settings.number]?.id ?? "", isNew: false) }
+        for node in pending { folders[node.settings.name]?.isComplete = true }
+        return pending.map { (folders[$0.settings.name]?.id ?? "", isNew: false) }
     }
 }

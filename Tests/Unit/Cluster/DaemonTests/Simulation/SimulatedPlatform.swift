@@ -42,7 +42,7 @@ final class SimulatedPlatform: Platform {
     func observeFiles(of nodes: [Node]) {}
     func follow(_ plan: ClusterPlan) {}
     func check(_ program: NodeProgram, in node: NodeSettings) {}
-    func killRemains(of record: ClusterRecord, withoutFolder: [String]) {}
+    func killRemains(of record: ClusterRecord, withoutFolder: [NodeName]) {}
     func killStrays() -> Bool { true }
     func stopWatchingLogs(areToBeDeleted: Bool) {}
     func notice(_ event: NetworkEvent) {}
@@ -77,7 +77,7 @@ final class SimulatedSpawner: Spawner {
     func spawn(_ id: SpawnID) throws(SpawnFailure) {
         if machine.refusesSpawns { throw .transient("fork: Resource temporarily unavailable") }
         let needsHook = node.settings.hooks.commands[.adding] != nil && machine.isFounded
-        let mayStart = !needsHook || machine.folders[node.number].map { $0.isAnnounced || $0.hasRun } == true
+        let mayStart = !needsHook || machine.folders[node.name].map { $0.isAnnounced || $0.hasRun } == true
         // The first nodes of a role run its hook `ready` in place of `adding`.
         let isFirst = node.settings.hooks.commands[.readyOfRole] != nil
         machine.require(
@@ -93,7 +93,7 @@ final class SimulatedSpawner: Spawner {
     }
 
     func adopt(_ recorded: NodeRecord, in record: ClusterRecord) -> Survivor? {
-        guard let found = machine.groups[node.number] else { return nil }
+        guard let found = machine.groups[node.name] else { return nil }
         let isRecorded = recorded.process?.pid == found.pid
         // A process does not know its spawn id, so one that was not recorded gets the next.
         if !isRecorded { (found.spawn, found.isGuessed) = (SpawnID(recorded.lastSpawn.rawValue + 1), true) }
@@ -150,12 +150,12 @@ final class SimulatedSpawner: Spawner {
         let name = command[0]
         machine.require(machine.hook == nil, "the hook `\(name)` runs beside another one")
         machine.require(!machine.isGoingDown, "the hook `\(name)` starts while the cluster goes down")
-        machine.require(machine.folders[node.number] != nil, "the hook `\(name)` runs without a folder")
+        machine.require(machine.folders[node.name] != nil, "the hook `\(name)` runs without a folder")
         if name == "adding" {
-            let isAnnounced = machine.folders[node.number]?.isAnnounced == true
+            let isAnnounced = machine.folders[node.name]?.isAnnounced == true
             machine.require(!isAnnounced, "the hook `adding` runs again for \(node.name)")
         }
-        machine.hook = SimulatedMachine.Hook(name: name, node: node.number, done: done)
+        machine.hook = SimulatedMachine.Hook(name: name, node: node.name, done: done)
         return { [machine] in machine.hook = nil }
     }
 
@@ -196,7 +196,7 @@ final class SimulatedDriver: NodeDriver {
     let isHealthChecked = false
     let intake = Intake.never
 
-    func attach(to process: LatestProcess) { machine.groups[node.number]?.isListening = false }
+    func attach(to process: LatestProcess) { machine.groups[node.name]?.isListening = false }
     func willSpawn(_ request: inout SpawnRequest) {}
     func hung(_ reason: KillReason) {}
     func exited(_ status: ExitStatus) {}

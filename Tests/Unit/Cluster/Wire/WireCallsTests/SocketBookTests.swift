@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import Posix
+import Supervision
 import TestSupport
 import Testing
 
@@ -15,12 +16,14 @@ extension SocketBook {
     /// Returns a book with three nodes, which are expected at the ports 4001 to 4003, or all at 2380.
     fileprivate static func ofThree(_ loopback: Loopback = Loopback()) -> SocketBook {
         let book = SocketBook(loopback)
-        for node in 1...3 { book.record(.added(node: node, ports: [loopback.hosts == nil ? 4_000 + node : 2_380])) }
+        for node in 1...3 {
+            book.record(.added(node: NodeName(node), ports: [loopback.hosts == nil ? 4_000 + node : 2_380]))
+        }
         return book
     }
 
     fileprivate func bind(
-        _ node: Int,
+        _ node: NodeName,
         _ asked: String,
         _ transport: IPProtocol = .tcp,
         at actual: String? = nil,
@@ -31,7 +34,7 @@ extension SocketBook {
     }
 
     /// Returns `2 127.0.0.1:4002`, with `-` for no node.
-    fileprivate func leads(_ dialled: String, _ transport: IPProtocol = .tcp, from node: Int = 1) -> String {
+    fileprivate func leads(_ dialled: String, _ transport: IPProtocol = .tcp, from node: NodeName = 1) -> String {
         let found = destination(address(dialled), transport, from: node)
         return "\(found.node.map(String.init) ?? "-") \(found.address)"
     }

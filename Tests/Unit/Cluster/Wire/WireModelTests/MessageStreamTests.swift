@@ -366,22 +366,24 @@ private func frame(
         let orders: [WireOrder] = [
             .keepCalls(node: "node-1", pid: 77), .answering(pid: 70_000, call: .max - 1),
             .relay(id: 3, from: "node-1", to: "node-2"), .faults(faults), .sync(request: 3), .end,
-            .trap(Trap(id: 1)), .trap(Trap(id: 2, type: "A", from: "a", to: "b", nth: 3, deliversHalf: true)),
+            .trap(Trap(id: 1)), .trap(Trap(id: 2, type: "A", from: "node-1", to: "node-2", nth: 3, deliversHalf: true)),
             .holding(pid: 77, call: .max), .release(trap: 2), .receiveCalls(pid: 77), .book(["a": 1]),
             .datagram(route: ["to": 2], [0, 1, 0]), .watched(true), .watched(false),
         ]
         for order in orders { #expect(try WireOrder(parsing: order.bytes) == order) }
         let reports: [WireReport] = [
-            .hello(compatibility: 1, pid: 4), .calls(node: "node-1", pid: 77), .relaying(id: 1, from: "a", to: "b"),
+            .hello(compatibility: 1, pid: 4), .calls(node: "node-1", pid: 77),
+            .relaying(id: 1, from: "node-1", to: "node-2"),
             .complete, .synced(request: 9), .closed(id: 1), .speaks(id: 1, .lines), .messages([1, 2, 3]),
-            .sprung(trap: 1, from: "a", to: "b", messageType: "", summary: "message"), .call(pid: 70_000, [0, 1]),
+            .sprung(trap: 1, from: "node-1", to: "node-2", messageType: "", summary: "message"),
+            .call(pid: 70_000, [0, 1]),
             .answering(pid: 7, call: .max),
             .pipes(.piped(pid: 7, members: [1, 3], isReady: true)),
             .pipes(.mistake(pid: 7, problem: "has said nothing", advice: "Flush", isCertain: false)),
             .pipes(.carried(PipeTraffic(messages: 3, staleAnswers: 2, changes: 1))),
-            .cannotReceive(pid: 7), .book(["a": 1]), .sendsDatagrams(from: "a", to: "b", areTyped: true),
-            .overflowed(from: "a", to: "b", count: 3),
-            .met(revision: 2, [FaultContact(from: "a", to: "b", effect: .loss)]),
+            .cannotReceive(pid: 7), .book(["a": 1]), .sendsDatagrams(from: "node-1", to: "node-2", areTyped: true),
+            .overflowed(from: "node-1", to: "node-2", count: 3),
+            .met(revision: 2, [FaultContact(from: "node-1", to: "node-2", effect: .loss)]),
         ]
         for report in reports { #expect(try WireReport(parsing: report.bytes) == report) }
         let old = try WireReport(parsing: Array(#"{"type":"hello","version":"1","pid":4}"#.utf8))

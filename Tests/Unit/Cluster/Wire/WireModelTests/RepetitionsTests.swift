@@ -57,11 +57,11 @@ import Testing
         #expect(repetitions.stage == .none)
     }
 
-    @Test(arguments: [("ab bc", ""), ("ab ba", "ab"), ("xa ab bc ca cy", "abc")])
-    func onlyACircleIsALoop(directions: String, senders: String) {
+    @Test(arguments: [("12 23", []), ("12 21", [1, 2]), ("81 12 23 31 39", [1, 2, 3])])
+    func onlyACircleIsALoop(directions: String, senders: [Int]) {
         let links = directions.split(separator: " ").map {
-            LinkDirection(from: "\($0.prefix(1))", to: "\($0.suffix(1))")
+            LinkDirection(from: "node-\($0.prefix(1))", to: "node-\($0.suffix(1))")
         }
-        #expect(LinkDirection.sendersInLoop(links).sorted().joined() == senders)
+        #expect(LinkDirection.sendersInLoop(links).sorted().map(\.number) == senders)
     }
 }

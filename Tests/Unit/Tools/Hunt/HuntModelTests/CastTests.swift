@@ -1,5 +1,6 @@
 import ControlAPI
 import ClusterConfig
+import Supervision
 import Testing
 
 @testable import HuntModel
@@ -11,7 +12,7 @@ import Testing
     private var profile: Profile {
         var profile = Profile(nodes: 4, settle: .seconds(5))
         for (number, role) in zip(1..., ["migrate", "db", "db", "web", "web", "seed"]) {
-            profile.cast.ofNode[number] = NodeRole(role, index: 1)
+            profile.cast.ofNode[NodeName(number)] = NodeRole(role, index: 1)
         }
         profile.cast.jobs = [1, 6]
         profile.cast.usualNewcomer = "db"
@@ -24,7 +25,7 @@ import Testing
         try Story(parsing: text, roles: ["db", "web"], jobs: [1: "migrate", 6: "seed"])
     }
 
-    private func nodes(of step: String) throws -> [Int]? {
+    private func nodes(of step: String) throws -> [NodeName]? {
         var roster = Roster(profile)
         let fault = ActiveFault(try story("nodes 6\n0ms \(step)").faults[0], leader: 2, in: roster)
         return roster.admit(fault)?.nodes

@@ -22,7 +22,7 @@ import Testing
         fault.nodes = [1, 2]
         fault.oldNodes = [3]
         for sentence in [fault.beginning, fault.ending].compactMap(\.self) {
-            let expected = labels.nodes.reduce(sentence.plain) { $0.replacing($1, with: labels.label(of: $1)) }
+            let expected = labels.nodes.reduce(sentence.plain) { $0.replacing($1.text, with: labels.label(of: $1)) }
             #expect(sentence.text(with: labels) == expected)
         }
     }

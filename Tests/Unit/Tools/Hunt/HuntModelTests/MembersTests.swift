@@ -1,5 +1,6 @@
 import ClusterConfig
 import ControlAPI
+import Supervision
 import Testing
 
 @testable import HuntModel
@@ -34,7 +35,8 @@ import Testing
         (3, true, "kill newcomer for 1s, leave node-3, cut node-3 for 1s", [0, 3, 0]),
         (3, true, "upgrade node-2, upgrade node-2, upgrade node-2, upgrade node-2, downgrade node-3", [2, 1, 3, 0, 3]),
     ])
-    func aFaultGetsItsNodeUnlessItWouldTakeTheMajority(nodes: Int, hasHook: Bool, steps: String, affected: [Int]) throws
+    func aFaultGetsItsNodeUnlessItWouldTakeTheMajority(nodes: Int, hasHook: Bool, steps: String, affected: [NodeName])
+        throws
     {
         var roster = Roster(profile(nodes: nodes, hasHook: hasHook), startsOld: true)
         let admitted = try faults(steps, nodes: nodes).map { fault in

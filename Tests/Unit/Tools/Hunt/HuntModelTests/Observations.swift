@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 @testable import HuntModel
 @testable import HuntStories
@@ -16,7 +17,7 @@ func call(
     Call(
         write.map { value in from.map { .cas(from: $0, to: value) } ?? .write(value) } ?? .read,
         key: key,
-        node: nodeName(node),
+        node: NodeName(node).text,
         time: .milliseconds(time.lowerBound) ... .milliseconds(time.upperBound),
         NodeAnswer(outcome, outcome == .unknown ? "timed out" : "HTTP 200", values: words(found ?? ""))
     )
@@ -61,6 +62,14 @@ func append(from node: String, term: Int) -> NodeMessage {
 /// Returns the messages with which one of three nodes tells the other two.
 func broadcast(_ type: String, from node: Int) -> [NodeMessage] {
     (1...3).filter { $0 != node }.map {
-        NodeMessage(cursor: 0, time: "", from: nodeName(node), to: nodeName($0), type: type, bytes: 0, text: nil)
+        NodeMessage(
+            cursor: 0,
+            time: "",
+            from: NodeName(node).text,
+            to: NodeName($0).text,
+            type: type,
+            bytes: 0,
+            text: nil
+        )
     }
 }

@@ -1,3 +1,4 @@
+import Supervision
 import Testing
 
 @testable import HuntModel
@@ -20,7 +21,7 @@ import Testing
             perform(director.begin(at: now))
         }
 
-        mutating func send(_ type: String, from: Int, to receivers: Int...) {
+        mutating func send(_ type: String, from: NodeName, to receivers: NodeName...) {
             for to in receivers {
                 now += .milliseconds(1)
                 let matching = traps.filter { _, gate in

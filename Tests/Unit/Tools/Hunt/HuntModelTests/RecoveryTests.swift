@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 import TestSupport
 import Testing
 
@@ -12,7 +13,7 @@ private func write(_ number: Int, _ outcome: Outcome = .acknowledged, at node: I
     var call = Call(
         .write(OwnWrite.burst.value(number)),
         key: "k1",
-        node: nodeName(node),
+        node: NodeName(node).text,
         time: .milliseconds(began) ... .milliseconds(ended),
         NodeAnswer(outcome, "")
     )
@@ -76,11 +77,19 @@ private func probe(of count: Int) -> Story {
 
     @Test func theBusiestNodeIsTheOneThatAllOthersTalkTo() {
         let messages = [(2, 1), (1, 2), (2, 3)].map {
-            NodeMessage(cursor: 0, time: "", from: nodeName($0), to: nodeName($1), type: nil, bytes: 0, text: nil)
+            NodeMessage(
+                cursor: 0,
+                time: "",
+                from: NodeName($0).text,
+                to: NodeName($1).text,
+                type: nil,
+                bytes: 0,
+                text: nil
+            )
         }
         var roster = Roster(Profile(nodes: 3, settle: .zero))
         roster.rank(by: messages)
-        #expect([Title.busiest, .quietest].map { $0.number(leader: 1, in: roster) } == [2, 3])
+        #expect([Title.busiest, .quietest].map { $0.node(leader: 1, in: roster) } == [2, 3])
     }
 
     private func steps(of agenda: StorySchedule) -> [(at: Milliseconds, step: StorySchedule.Step)] {
@@ -186,7 +195,7 @@ private func probe(of count: Int) -> Story {
     }
 
     @Test(arguments: [Fault.Kind.kill, .pause, .power], [1, 2])
-    func aFaultCountsOnlyIfItsNodeIsAlive(kind: Fault.Kind, node: Int) {
+    func aFaultCountsOnlyIfItsNodeIsAlive(kind: Fault.Kind, node: NodeName) {
         var ledger = FaultLedger(Profile(nodes: 3, settle: .seconds(1)))
         let faults = [(Fault.Kind.kill, 1), (kind, node)].map { Fault(kind: $0, at: 0, length: 5, titles: [.node($1)]) }
         for (number, fault) in faults.enumerated() {
@@ -209,8 +218,8 @@ private func probe(of count: Int) -> Story {
     private var sent = 0
 
     /// Returns the node that each wanted write goes to first.
-    private mutating func send(at time: Int) -> [Int] {
-        var nodes: [Int] = []
+    private mutating func send(at time: Int) -> [NodeName] {
+        var nodes: [NodeName] = []
         while burst.wantsWrite(at: .milliseconds(time)) {
             sent += 1
             nodes.append(burst.send(sent, among: [1, 2, 3], at: .milliseconds(time))[0])
@@ -251,11 +260,11 @@ private func probe(of count: Int) -> Story {
 
     @Test mutating func afterATimeoutTheNextNodeIsAskedUntilTheBurstGivesUp() {
         for (turn, node) in [2, 3, 1].enumerated() {
-            #expect(send(at: turn * 2_300) == [node])
+            #expect(send(at: turn * 2_300) == [NodeName(node)])
             burst.answered(
                 sent,
                 with: write(sent, .unknown, at: node, from: turn * 2_300, to: turn * 2_300 + 2_000),
-                firstAt: node
+                firstAt: NodeName(node)
             )
         }
         #expect(send(at: 7_000) == [] && burst.isOver(at: .seconds(7)))

@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 import Testing
 
 @testable import HuntModel
@@ -29,7 +30,7 @@ import Testing
     ) throws -> Result {
         var life = history([call(1...2, write: "v1"), call(3...4, write: "v2")] + later, initial: "v0")
         let removal = Removal(
-            FaultLedger.Loss(number: 0, node: nodeName(shown.count + 1), began: .milliseconds(6), isWipe: isWipe),
+            FaultLedger.Loss(number: 0, node: NodeName(shown.count + 1), began: .milliseconds(6), isWipe: isWipe),
             until: .milliseconds(6),
             Removal.Prelude(reads(before, at: 5), due: isOverdue ? .milliseconds(4) : nil),
             after: reads(shown, at: 7),

@@ -1,3 +1,4 @@
+import Supervision
 import Testing
 
 @testable import HuntModel
@@ -113,7 +114,7 @@ import Testing
         var settling = settling(waits, [AcknowledgedChecker(), OneSenderChecker(of: "APPEND", per: "data.term")])
         var seen = observation(holding: ["", nil])
         seen.history.crashes = [2, 1].map {
-            History.Crash(of: nodeName($0), at: .zero, reason: "KeyError in node \($0)")
+            History.Crash(of: NodeName($0).text, at: .zero, reason: "KeyError in node \($0)")
         }
         #expect(settling.looked(seen, at: .seconds(60)) == .decided)
         #expect(

@@ -11,7 +11,6 @@ func clusterStatus(of count: Int, _ states: [Int: NodeState] = [:]) -> ClusterSt
     let nodes = (1...count).map { number in
         var node = NodeStatus(
             name: "node-\(number)",
-            number: number,
             state: states[number] ?? .ready,
             port: 4_000 + number,
             isPublic: true,

@@ -1,5 +1,6 @@
 import Basics
 import HuntStories
+import Supervision
 
 /// Draws the faults of `maelstrom test`. Each kind alternates with a time without it, independently of the others.
 package struct Nemesis: Sendable {
@@ -41,7 +42,7 @@ package struct Nemesis: Sendable {
         using random: inout SeededGenerator
     ) -> Fault {
         let size = kind == .partition ? max(1, [1, nodes / 3, nodes / 2][Int.random(in: 0...2, using: &random)]) : 1
-        let titles = (1...nodes).shuffled(using: &random).prefix(size).sorted().map(Title.node)
+        let titles = NodeName.upTo(nodes).shuffled(using: &random).prefix(size).sorted().map(Title.node)
         return Fault(kind: kind.fault, at: time, length: length, titles: titles)
     }
 }

@@ -1,4 +1,5 @@
 import ControlAPI
+import Supervision
 
 extension Fault.Kind {
     package static let kill = Self(
@@ -14,7 +15,7 @@ extension Fault.Kind {
             Fault.NodeEffect(
                 process: .killed,
                 evidence: .acceptance,
-                begin: { fault, others in Set(fault.nodes).subtracting(others.dead).sorted().map { .kill(nodeName($0)) }
+                begin: { fault, others in Set(fault.nodes).subtracting(others.dead).sorted().map { .kill($0) }
                 },
                 end: { _, _ in [] }
             )
@@ -29,7 +30,7 @@ extension Fault.Kind {
 
 extension APICall {
     /// Kills a node, which stays dead until the hunt starts it.
-    package static func kill(_ node: String) -> APICall {
+    package static func kill(_ node: NodeName) -> APICall {
         APICall(.kill, on: node) { $0.downtime = .seconds(Fault.secondsDead) }
     }
 }

@@ -1,12 +1,14 @@
+import Supervision
+
 /// The response to requests about several nodes: the names of the affected ones.
-package struct NodeNames: Equatable, Sendable {
-    package var names: [String]
+package struct AffectedNodes: Equatable, Sendable {
+    package var names: [NodeName]
     /// Paths with a node's name that were skipped because they are no part of the cluster.
     package var skipped: [String]
     /// The nodes that run again in folders that `remove --keep` has left.
-    package var takenBack: [String]
+    package var takenBack: [NodeName]
     /// The nodes whose running processes an update replaces.
-    package var restarted: [String]
+    package var restarted: [NodeName]
     package var keptPools: [KeptPool]
     /// Sentences for the user: which jobs run and why, and which nodes wait for them.
     package var notes: [Sentence] = []
@@ -14,10 +16,10 @@ package struct NodeNames: Equatable, Sendable {
     package var skippedJobs: [String] = []
 
     package init(
-        _ names: [String],
+        _ names: [NodeName],
         skipped: [String] = [],
-        takenBack: [String] = [],
-        restarted: [String] = [],
+        takenBack: [NodeName] = [],
+        restarted: [NodeName] = [],
         keptPools: [KeptPool] = []
     ) {
         self.keptPools = keptPools
@@ -28,17 +30,17 @@ package struct NodeNames: Equatable, Sendable {
     }
 }
 
-extension NodeNames: APIDocument {
-    package static var blank: Self { NodeNames([]) }
+extension AffectedNodes: APIDocument {
+    package static var blank: Self { AffectedNodes([]) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
-        fields.required("nodes", &names, .texts)
+        fields.required("nodes", &names, .nodes)
         fields.defaulted("skipped", &skipped, .texts, default: [])
-        fields.optional("taken_back", &takenBack, .texts, default: [])
+        fields.optional("taken_back", &takenBack, .nodes, default: [])
         fields.optional("notes", &notes, .sentences, default: [])
         fields.optional("labelled_notes", &notes.labelledTexts, .texts)
         fields.optional("skipped_jobs", &skippedJobs, .texts, default: [])
-        fields.optional("restarted", &restarted, .texts, default: [])
+        fields.optional("restarted", &restarted, .nodes, default: [])
         fields.optional("kept_pools", &keptPools, .objects(named: "KeptPool"), default: [])
     }
 }

@@ -154,7 +154,7 @@ enum ExportTopic: String, CaseIterable {
     private static func fate(ofJob kind: JobKind, on engine: Engine) -> Fate {
         let onKubernetes = "later roles do not wait for a Job, and its /data is not kept"
         let onOldData =
-            "\(engine.name) cannot tell whether the store has data, so the job also runs in a new deployment with a restored "
+            "\(engine.name) cannot tell whether the database has data, so the job also runs in a new deployment with a restored "
             + "store, and when you add the job to an existing deployment"
         return switch (kind, engine) {
         case (.always, .kubernetes):

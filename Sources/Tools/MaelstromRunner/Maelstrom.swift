@@ -15,9 +15,9 @@ import Posix
 //
 // `maelstrom serve` shows what tests have saved.
 //
-//     StoreServer  answers the browser
-//     StoredTest   reads the folder of one test, whichever release has written it
-//     StorePage    makes the HTML
+//     ResultsServer  answers the browser
+//     SavedTest   reads the folder of one test, whichever release has written it
+//     ResultsPage    makes the HTML
 
 extension Verb {
     package static let maelstrom = Verb(
@@ -25,7 +25,7 @@ extension Verb {
         summary: "test a program that speaks Maelstrom's protocol (Gossip Glomers)",
         operands: "test [ARGUMENT…] | serve",
         operandCount: 1...Int.max,
-        options: TestSetup.options + StoreServer.options,
+        options: TestSetup.options + ResultsServer.options,
         details: """
             `maelstrom test` accepts Maelstrom's command line, and needs no cluster.yaml. It starts one copy of your
             program for each node, and delivers the JSON messages between the nodes. It also acts as the clients, and
@@ -53,11 +53,11 @@ extension Verb {
         run: { invocation throws(Failure) in
             switch invocation.arguments.operands[0] {
             case "test":
-                try refuse(StoreServer.options, of: "serve", in: invocation)
+                try refuse(ResultsServer.options, of: "serve", in: invocation)
                 try runTests(TestSetup(invocation))
             case "serve":
                 try refuse(TestSetup.options, of: "test", in: invocation)
-                try StoreServer(invocation).run()
+                try ResultsServer(invocation).run()
             case let word:
                 throw .usage(
                     "`maelstrom \(word)` is not supported; type `maelstrom test` or `maelstrom serve`",

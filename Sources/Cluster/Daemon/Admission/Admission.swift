@@ -73,7 +73,7 @@ package struct Admission<Candidate: AdmissionCandidate> {
     ///
     /// A role that has never started needs them all ready. Later, as after `down --keep`, a node waits only for those that
     /// are on their way. A node that has run waits only for those that the same request starts. A job with
-    /// `job: always` is treated as if it had not run yet, because `up` may start it while its store recovers from a crash.
+    /// `job: always` is treated as if it had not run yet, because `up` may start it while its database recovers from a crash.
     package func awaited(by node: Candidate) -> [Candidate] {
         if node.wanted.prerequisites.isEmpty { return [] }
         let companions = pendingSteps.starts(awaitedBy: node.wanted.name)
@@ -87,7 +87,7 @@ package struct Admission<Candidate: AdmissionCandidate> {
             // With settings from different versions of cluster.yaml, two nodes may come after each other.
             if other.wanted.comesAfter(node.wanted) { return false }
             // A node that waits for the hook `adding` does not hold up a server. It does hold up a job if its role has no
-            // other member, because the job would then have no store to work on.
+            // other member, because the job would then have no database to work on.
             if holdsBack(other) { return node.wanted.isJob && !hasMembers(inRoleOf: other) }
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
             if pendingSteps.action(for: node.wanted.name) != nil, other.state == .ready { return false }
@@ -151,13 +151,13 @@ package struct Admission<Candidate: AdmissionCandidate> {
             return (.ready, nodes.first { !$0.wanted.isJob } ?? first, nodes.filter { !awaitsHookOfRole($0) })
         }
         // The hooks `adding` and `added` usually talk to the existing members, so they run only after those members have
-        // started. One case would deadlock: a member waits for a job, that job waits for a new store, and the store
+        // started. One case would deadlock: a member waits for a job, that job waits for a new database, and the database
         // waits for its hook `adding`. The hooks do not wait for such a member.
         let starting = nodes.filter { $0.membership == .member && $0.state == .starting && !$0.wanted.isJob }
-        let waitsForNewStore = { (member: Candidate) in
+        let waitsForNewDatabase = { (member: Candidate) in
             awaited(by: member).contains { job in job.wanted.isJob && awaited(by: job).contains(where: holdsBack) }
         }
-        if !starting.allSatisfy(waitsForNewStore) { return nil }
+        if !starting.allSatisfy(waitsForNewDatabase) { return nil }
         let new = nodes.filter {
             $0.membership != .member && !failed.contains($0.wanted.name) && !awaitsHookOfRole($0)
         }

@@ -48,7 +48,7 @@ package final class Node {
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
-    /// For how long after its exit a restarted store delays the stop of an app. A store with a mistake may never get ready.
+    /// For how long after its exit a restarted database delays the stop of an app. A database with a mistake may never get ready.
     private static let returnTimeout: Duration = .seconds(10)
 
     let services: Services

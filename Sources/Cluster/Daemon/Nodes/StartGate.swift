@@ -111,7 +111,7 @@ package final class StartGate {
 
     private func mayStart(_ node: Node) -> Bool {
         if held.contains(where: { $0 === node }) { return false }
-        // A restarting store gets its process even during a shutdown, because apps have yet to save to it.
+        // A restarting database gets its process even during a shutdown, because apps have yet to save to it.
         let isAllowed = isOpen || node.returnDeadline != nil
         switch isAllowed && exiting.isEmpty && areMovesOver ? nodes.admission.decision(on: node) : .wait {
         case .start: return true

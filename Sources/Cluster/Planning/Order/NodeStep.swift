@@ -80,7 +80,7 @@ extension NodeStep {
     /// start after them.
     ///
     /// - Parameters:
-    ///   - nodes: those with an action, and any others that are to be considered. A store then also waits for an app that
+    ///   - nodes: those with an action, and any others that are to be considered. A database then also waits for an app that
     ///     an earlier request is still stopping.
     ///   - sparingJobs: whether running jobs finish first. Only a request that names its nodes cuts one short.
     static func plan(_ requested: [NodeName: Action], among nodes: [Subject], sparingJobs: Bool = false) -> [NodeStep] {
@@ -104,7 +104,7 @@ extension NodeStep {
             guard let action = actions[node.name] else { return nil }
             var step = NodeStep(node: node.name, action: action)
             if node.activity == .running, action == .start { return step }
-            // A store in the middle of a restart has to come back for its users, so its stop waits too.
+            // A database in the middle of a restart has to come back for its users, so its stop waits too.
             let isStoppedOnItsWayBack = node.isReturning && !action.startsProcess
             if let role = (node.present.role ?? node.next.role)?.name,
                 node.activity == .running || isStoppedOnItsWayBack

@@ -3,7 +3,7 @@ import PageFiles
 import Posix
 
 /// Makes the pages of `maelstrom serve`: the list of tests, and one page for each folder. They have no scripts.
-struct StorePage {
+struct ResultsPage {
     /// The start of the addresses of the store's files, as in Maelstrom.
     static let filesPrefix = "/files/"
     /// Limits the list, because each entry costs a file read. The pages of the folders still show older tests.
@@ -35,7 +35,7 @@ struct StorePage {
     let store: String
 
     func list() throws(SystemCallError) -> String {
-        let tests = try StoredTest.all(in: store)
+        let tests = try SavedTest.all(in: store)
         var parts = [
             "<h1>Maelstrom tests</h1>",
             "<p class=soft>\(ReadableText.count(tests.count, "test")) in \(escaped(store))</p>",
@@ -52,7 +52,7 @@ struct StorePage {
     /// - Parameter path: a folder within the store.
     func folder(_ path: String) throws(SystemCallError) -> String {
         let home = "<a href=\"/\">All tests</a>"
-        guard let test = StoredTest(at: path, in: store) else {
+        guard let test = SavedTest(at: path, in: store) else {
             return document("store/\(path)", [home, "<h1>store/\(escaped(path))</h1>", try files("Files", in: path)])
         }
         let summary = test.readSummary()
@@ -70,7 +70,7 @@ struct StorePage {
         return document(title, parts)
     }
 
-    private func row(of test: StoredTest) -> String {
+    private func row(of test: SavedTest) -> String {
         let summary = test.readSummary()
         let options = summary.command.trimmingPrefix("supervisor maelstrom test --workload \(test.workload) ")
         return """
@@ -94,7 +94,7 @@ struct StorePage {
         return "<h2>\(title)</h2><ul>\(items.joined())</ul>"
     }
 
-    private func finding(of test: StoredTest) -> String? {
+    private func finding(of test: SavedTest) -> String? {
         test.has(TestFolder.page) ? link("See the failure", to: "\(test.path)/\(TestFolder.page)") : nil
     }
 
@@ -107,7 +107,7 @@ struct StorePage {
         "<b class=\(summary.verdict.rawValue)>\(summary.verdict.label)</b>"
     }
 
-    private func time(of test: StoredTest) -> String {
+    private func time(of test: SavedTest) -> String {
         String(test.time.description.prefix { $0 != "." }).replacing("T", with: " ") + " UTC"
     }
 

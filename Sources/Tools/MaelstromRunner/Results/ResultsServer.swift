@@ -10,7 +10,7 @@ import WebSocket
 import Workload
 
 /// Serves the folder `store` on the loopback, to this user and for reading only.
-final class StoreServer: ConnectionDelegate {
+final class ResultsServer: ConnectionDelegate {
     private static let port = CommandOption(
         "port",
         letter: "p",
@@ -108,20 +108,20 @@ final class StoreServer: ConnectionDelegate {
             return response(403, "the tests are served only at localhost\n".utf8)
         }
         guard ["GET", "HEAD"].contains(request.method) else { return response(405, "the tests are read-only\n".utf8) }
-        let (path, pages) = (request.path ?? "", StorePage(store: store))
+        let (path, pages) = (request.path ?? "", ResultsPage(store: store))
         if path == "/" { return response(200, try pages.list().utf8, type: Self.html) }
         guard let file = file(at: path) else { return response(404, "the store has no such file\n".utf8) }
         if try FileInfo(at: file).kind == .folder {
             return response(200, try pages.folder(String(file.dropFirst(store.count + 1))).utf8, type: Self.html)
         }
         let type = file.split(separator: ".").last.flatMap { Self.types[String($0)] }
-        return response(200, try File.read(file, limitInBytes: StoredTest.maxFileBytes), type: type)
+        return response(200, try File.read(file, limitInBytes: SavedTest.maxFileBytes), type: type)
     }
 
     /// Returns the canonical path for an address; nil if nothing is there, or if `..` or a link leads out of the store.
     private func file(at path: String) -> String? {
-        guard path.hasPrefix(StorePage.filesPrefix), !path.utf8.contains(0),
-            let file = try? Directory.canonicalPath("\(store)/\(path.trimmingPrefix(StorePage.filesPrefix))")
+        guard path.hasPrefix(ResultsPage.filesPrefix), !path.utf8.contains(0),
+            let file = try? Directory.canonicalPath("\(store)/\(path.trimmingPrefix(ResultsPage.filesPrefix))")
         else { return nil }
         return file.isWithin(store) ? file : nil
     }

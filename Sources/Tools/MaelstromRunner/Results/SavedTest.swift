@@ -3,7 +3,7 @@ import JSON
 import Posix
 
 /// A folder `store/WORKLOAD/TIME`, from this release, an earlier one, or Maelstrom itself.
-struct StoredTest {
+struct SavedTest {
     /// Files are read whole, so a larger one is refused.
     static let maxFileBytes = 256 << 20
 
@@ -29,13 +29,13 @@ struct StoredTest {
     }
 
     /// Returns the tests of a store, the newest first.
-    static func all(in store: String) throws(SystemCallError) -> [StoredTest] {
+    static func all(in store: String) throws(SystemCallError) -> [SavedTest] {
         guard try FileInfo.ifExists(at: store) != nil else { return [] }
-        var tests: [StoredTest] = []
+        var tests: [SavedTest] = []
         for workload in try Directory.list(store) {
             guard try FileInfo.ifExists(at: "\(store)/\(workload)")?.kind == .folder else { continue }
             tests += try Directory.list("\(store)/\(workload)").compactMap {
-                StoredTest(at: "\(workload)/\($0)", in: store)
+                SavedTest(at: "\(workload)/\($0)", in: store)
             }
         }
         return tests.sorted(on: \.time, by: >)

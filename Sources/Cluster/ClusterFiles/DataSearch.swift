@@ -68,7 +68,7 @@ package final class DataSearch {
             entryCount += 1
             if entryCount > Self.maxEntries { return File.split(path).folder }
             guard let info = try? FileInfo(at: path, followingLinks: true) else { continue }
-            if info.kind == .regular, info.sizeInBytes > 0, NameHint.couldBeData(path), !File.beginsLikeProgram(path) {
+            if info.kind == .regular, info.sizeInBytes > 0, FileKind.couldBeData(path), !File.beginsLikeProgram(path) {
                 if !isUnchangedInGit(path, below: path == place ? File.split(place).folder : place) { return path }
             }
             guard info.kind == .folder else { continue }

@@ -90,7 +90,7 @@ package struct NamedPaths: Sendable {
 
     private static func settingsFiles(of template: TemplatePlan, in layout: Layout) -> [String] {
         guard let folder = template.folder.map(layout.path) else { return [] }
-        return ((try? Directory.list(folder)) ?? []).filter { !NameHint($0).isProgram && !NodeTemplate.isLog($0) }
+        return ((try? Directory.list(folder)) ?? []).filter { !FileKind.isCode($0) && !NodeTemplate.isLog($0) }
             .map { "\(folder)/\($0)" }
     }
 

@@ -37,7 +37,7 @@ package enum FileKind: Sendable {
     package static func classify(_ path: String, _ evidence: FileEvidence) -> (kind: FileKind, reason: String) {
         let name = NameHint(path)
         let isLoaded = !evidence.isDisjoint(with: [.imported, .executable])
-        if evidence.contains(.writtenByNode), !name.isProgramOrSettings, !isLoaded {
+        if evidence.contains(.writtenByNode), !isCodeOrSettings(path), !isLoaded {
             return (.data, "the nodes seem to write")
         }
         if evidence.contains(.declared) { return (.source, "`sources` names") }
@@ -50,10 +50,28 @@ package enum FileKind: Sendable {
         return (.unknown, "may be a source or data")
     }
 
-    /// Guesses from its name and mode whether a regular file is code rather than data.
-    package static func isCode(_ path: String, mode: UInt32) -> Bool {
-        // On exFAT and on drives of Windows, every file is executable.
-        NameHint(path).isProgram || mode & 0o111 != 0 && !path.hasSuffix(".json")
+    /// Guesses whether a regular file is code rather than data.
+    ///
+    /// - Parameter mode: leave it out if a wrong "yes" could delete data. On exFAT and on drives of Windows, every file is
+    ///   executable.
+    package static func isCode(_ path: String, mode: UInt32 = 0) -> Bool {
+        [.code, .compiled].contains(NameHint(path)) || mode & 0o111 != 0 && !path.hasSuffix(".json")
+    }
+
+    /// Returns whether a file is the user's even in a folder into which a program writes its data.
+    package static func isCodeOrSettings(_ path: String) -> Bool { isCode(path) || NameHint(path) == .settings }
+
+    /// Returns whether a server might keep its data in a file of this name. That is true for any name, except for those
+    /// of programs, of settings, and of the files that most projects have.
+    package static func couldBeData(_ path: String) -> Bool {
+        if isCodeOrSettings(path) || NameHint(path) == .litter { return false }
+        let name = NameHint.name(of: path).lowercased()
+        let beginnings = [
+            ".git", ".dockerignore", ".env", "cluster.yaml", "compose.", "docker-compose.", "dockerfile", "go.mod",
+            "go.sum", "hunt.yaml", "license", "procfile", "readme", "requirements",
+        ]
+        let endings = [".css", ".html", ".md", ".sql"]
+        return !beginnings.contains(where: name.hasPrefix) && !endings.contains(where: name.hasSuffix)
     }
 
     package init(_ path: String, _ evidence: FileEvidence = []) {

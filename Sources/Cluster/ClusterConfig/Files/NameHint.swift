@@ -43,28 +43,11 @@ package enum NameHint: Sendable {
         }
     }
 
-    package var isProgram: Bool { self == .code || self == .compiled }
     package var isHandWritten: Bool { self == .code || self == .settings || self == .markup }
-    /// Whether the file is the user's even in a folder into which a program writes its data.
-    package var isProgramOrSettings: Bool { isProgram || self == .settings }
 
     /// Whether a job ignores the file, unless `sources` names it. A job may seed a JSON file that the servers then
     /// write to.
     package static func isIgnoredByJobs(_ path: String) -> Bool { path.hasSuffix(".json") }
-
-    /// Returns whether a server might keep its data in a file of this name. That is true for any name, except for those
-    /// of programs, of settings, and of the files that most projects have.
-    package static func couldBeData(_ path: String) -> Bool {
-        let hint = NameHint(path)
-        if hint.isProgramOrSettings || hint == .litter { return false }
-        let name = Self.name(of: path).lowercased()
-        let beginnings = [
-            ".git", ".dockerignore", ".env", "cluster.yaml", "compose.", "docker-compose.", "dockerfile", "go.mod",
-            "go.sum", "hunt.yaml", "license", "procfile", "readme", "requirements",
-        ]
-        let endings = [".css", ".html", ".md", ".sql"]
-        return !beginnings.contains(where: name.hasPrefix) && !endings.contains(where: name.hasSuffix)
-    }
 
     package static func isDatabase(_ path: String) -> Bool {
         [".db", ".sqlite", ".sqlite3"].contains(where: path.hasSuffix)
@@ -77,7 +60,7 @@ package enum NameHint: Sendable {
         [".log", ".out", ".pid", ".tmp"].contains(where: path.hasSuffix)
     }
 
-    private static func name(of path: String) -> String {
+    static func name(of path: String) -> String {
         path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[path.utf8.index(after: $0)...]) } ?? path
     }
 }

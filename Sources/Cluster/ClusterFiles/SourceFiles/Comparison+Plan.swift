@@ -23,7 +23,7 @@ extension Comparison {
 
     /// Returns whether a file is probably the data of a node that reaches it through a link of its template.
     package func isLinkedData(_ path: String) -> Bool {
-        linked.contains(where: path.isWithin) && !NameHint(path).isHandWritten && !NameHint(path).isProgram
+        linked.contains(where: path.isWithin) && !NameHint(path).isHandWritten && !FileKind.isCode(path)
     }
 
     package var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }

@@ -45,7 +45,7 @@ package enum DependencyFolder: Sendable {
 
     // MARK: Marker files
 
-    private static let environmentMark = "pyvenv.cfg"
+    package static let environmentMark = "pyvenv.cfg"
     /// See https://bford.info/cachedir.
     private static let cacheMark = "CACHEDIR.TAG"
 

@@ -183,7 +183,7 @@ package struct WatchModeState {
         let earlier = exchange(&streaks, with: [:])
         changedWhileSetAside = []
         let templates = comparison.templates.map(layout.path).filter { !layout.isInNodeFolder($0) }
-        for path in causes.sorted() where !NameHint(path).isProgram && !templates.contains(where: path.isWithin) {
+        for path in causes.sorted() where !FileKind.isCode(path) && !templates.contains(where: path.isWithin) {
             // A file that the command names may be the node's output, even if it looks like a source.
             let isNamed = hasStartedNodes && comparison.paths.contains(path)
             guard let file = files[path], file.evidence.isDisjoint(with: [.declared, .executable]),

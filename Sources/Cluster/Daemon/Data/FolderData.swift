@@ -88,7 +88,7 @@ struct FolderData {
         guard earlier.workingDirectory != wanted.workingDirectory else { return nil }
         let (from, to) = (earlier.workingPath(in: layout), wanted.workingPath(in: layout))
         let (old, new) = (entries(of: earlier), Set(entries(of: wanted)))
-        let data = old.filter { !NameHint($0).isProgramOrSettings && !to.isWithin("\(from)/\($0)") }
+        let data = old.filter { !FileKind.isCodeOrSettings($0) && !to.isWithin("\(from)/\($0)") }
         // The project's own folder holds much besides data, so there only a move into an empty folder is suspect.
         let isProject = layout.directory.isWithin(from)
         guard !data.isEmpty, isProject ? new.isEmpty : new.isDisjoint(with: old) else { return nil }

@@ -90,7 +90,7 @@ extension FileChanges {
     ) throws(SystemCallError) {
         var journals = Journals(in: folder, installed)
         for path in installed.files.keys.sorted() where !present.contains(path) {
-            guard !rules.isClone || NameHint(path).isProgram, !rules.isFromProject || !NameHint.isTransient(path),
+            guard !rules.isClone || FileKind.isCode(path), !rules.isFromProject || !NameHint.isTransient(path),
                 !path.split(separator: "/").contains(where: { $0 == ".." || NameHint(String($0)) == .litter }),
                 try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
             else { continue }
@@ -111,7 +111,7 @@ extension FileChanges {
             return spared.contains { File.split($0).folder == place }
                 || path != folder && ((try? Directory.list(path)) ?? []).contains(where: isNew)
         }
-        let data = deleted.filter { inUse.contains(File.split($0).folder) && !NameHint($0).isProgram }
+        let data = deleted.filter { inUse.contains(File.split($0).folder) && !FileKind.isCode($0) }
         deleted.removeAll(where: data.contains)
         spared += data
     }

@@ -29,7 +29,7 @@ struct HandMadeClone {
             // `git clean` leaves the files that git ignores, such as .env.
             let hasOtherCode = try Directory.list(folder).contains { name in
                 let isFolder = (try? FileInfo(at: "\(folder)/\(name)"))?.kind == .folder
-                return isFolder ? !NameHint.isInPackage(name) : NameHint(name).isProgram
+                return isFolder ? !NameHint.isInPackage(name) : FileKind.isCode(name)
             }
             return ownPort == nil || hasOtherCode ? "it does not have the files of node-1" : nil
         }

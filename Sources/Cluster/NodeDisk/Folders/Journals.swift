@@ -24,18 +24,18 @@ struct Journals {
 
     /// Whether an update has to leave this path alone.
     mutating func protect(_ path: String) throws(SystemCallError) -> Bool {
-        if NameHint(path).isProgramOrSettings { return false }
+        if FileKind.isCodeOrSettings(path) { return false }
         let main = Self.suffixes.first(where: path.hasSuffix).map { String(path.dropLast($0.count)) } ?? path
         // Readers write to SQLite's shared memory, too.
         for relative in [main] + Self.suffixes.map({ main + $0 }) where relative != path && !relative.hasSuffix("-shm")
         {
             if try isWritten(relative) { return true }
         }
-        let isExecutable = ((try? FileInfo(at: "\(folder)/\(path)"))?.mode ?? 0) & 0o111 != 0
+        if FileKind.isCode(path, mode: (try? FileInfo(at: "\(folder)/\(path)"))?.mode ?? 0) { return false }
         // The node's own folder holds much besides a database, so only the names of LevelDB count there.
         let isOfLevelDB =
             path == "CURRENT" || path.hasPrefix("MANIFEST-") || [".ldb", ".sst"].contains(where: path.hasSuffix)
-        return isExecutable || !path.contains("/") && !isOfLevelDB ? false : try hasJournal(in: File.split(path).folder)
+        return path.contains("/") || isOfLevelDB ? try hasJournal(in: File.split(path).folder) : false
     }
 
     private mutating func hasJournal(in place: String) throws(SystemCallError) -> Bool {

@@ -186,7 +186,7 @@ struct CommandWalk {
             if info.kind == .regular { add(path, evidence.union(info.mode & 0o111 != 0 ? .executable : [])) }
             // The cluster's own folder is more likely meant as a place for data.
             if info.kind == .folder, path.isBelow(directory), !layout.isInNodeFolder(path) {
-                addFiles(in: path) { NameHint($0).isProgram }
+                addFiles(in: path) { FileKind.isCode($0) }
             }
             return true
         }
@@ -204,7 +204,7 @@ struct CommandWalk {
         guard let name = name(of: path), FileKind(path, evidence) != .data else { return }
         let isPlainPath = word.hasPrefix("../") || start != folder && word.hasPrefix("./")
         let isNeeded =
-            isPlainPath && !optional.contains(word) && (evidence.contains(.executable) || NameHint(path).isProgram)
+            isPlainPath && !optional.contains(word) && (evidence.contains(.executable) || FileKind.isCode(path))
         inputs.all[name] = .init(state: isNeeded ? .missing : .absent, path: path, evidence: evidence)
     }
 
@@ -285,7 +285,7 @@ struct CommandWalk {
     /// and for a file that may be the node's data.
     private func sourceBehindLink(_ path: String, _ evidence: FileEvidence) -> String? {
         guard let link = links.first(where: { path.isWithin($0.place) }) else { return nil }
-        guard NameHint(path).isHandWritten || NameHint(path).isProgram || evidence.contains(.executable) else {
+        guard NameHint(path).isHandWritten || FileKind.isCode(path) || evidence.contains(.executable) else {
             return nil
         }
         return link.source + path.dropFirst(link.place.count)

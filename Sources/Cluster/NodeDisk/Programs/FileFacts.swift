@@ -78,7 +78,7 @@ final class FileFacts {
         let folder = File.split(path).folder
         guard folder.hasSuffix("bin") else { return false }
         return !path.isWithin(layout.directory) && Self.toolFolders.contains(where: path.isWithin)
-            || info(of: "\(folder)/../pyvenv.cfg") != nil
+            || info(of: "\(folder)/../\(DependencyFolder.environmentMark)") != nil
     }
 
     /// Returns the file that a PATH has for a name, so that `/bin` and `/usr/bin` give the same.

@@ -117,7 +117,7 @@ struct Imports {
         let isFile = { (path: String) in facts.info(of: path)?.kind == .regular }
         // TypeScript names a module by the file that it is compiled to.
         if path.hasSuffix(".js") { return [path, path.dropLast(2) + "ts"].first(where: isFile) }
-        if NameHint(path).isProgram || path.hasSuffix(".json") { return isFile(path) ? path : nil }
+        if FileKind.isCode(path) || path.hasSuffix(".json") { return isFile(path) ? path : nil }
         let main = manifest(in: path, facts)?["main"]?.string.map { [$0, "\($0).js"] } ?? []
         let inside = (main + ["index.js", "index.ts"]).map { File.normalised("\(path)/\($0)") }
         return (endings.map { "\(path).\($0)" } + inside).first(where: isFile)

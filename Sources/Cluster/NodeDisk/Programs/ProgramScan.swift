@@ -50,7 +50,7 @@ package final class ProgramScan {
         }
         // The user's own node-1 has no copies to compare, so its code and settings count as inputs.
         for path in walk.isOriginal ? paths : [] where !NameHint.isInPackage(path) {
-            if NameHint(path).isProgramOrSettings { walk.add("\(walk.folder)/\(path)", .named) }
+            if FileKind.isCodeOrSettings(path) { walk.add("\(walk.folder)/\(path)", .named) }
         }
         if let sources = node.sources { walk.replaceGuesses(by: sources) }
         var inputs = walk.inputs

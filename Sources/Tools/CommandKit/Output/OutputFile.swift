@@ -97,7 +97,7 @@ package struct OutputFile {
             return "a file of the nodes' template"
         }
         if NamedPaths(of: plan, in: layout).contains(target) { return "named in the cluster's configuration" }
-        return NameHint(name).isProgram || name == ".env" || File.beginsLikeProgram(target)
+        return FileKind.isCode(name) || name == ".env" || File.beginsLikeProgram(target)
             ? "probably part of a program (its code, executable or settings)" : nil
     }
 

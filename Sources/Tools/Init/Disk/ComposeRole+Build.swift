@@ -132,7 +132,7 @@ extension ComposeRole {
         }
         let calls = zip(["exec"] + words, words).filter { previous, word in
             let isCalled = ["exec", "-c", "&&"].contains(previous) && word.contains("/")
-            return (isCalled || NameHint(word).isProgram) && !word.hasPrefix("-")
+            return (isCalled || FileKind.isCode(word)) && !word.hasPrefix("-")
                 && !word.contains(where: "$*:=".contains)
         }
         return calls.map(\.1)

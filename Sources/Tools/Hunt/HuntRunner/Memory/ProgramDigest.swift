@@ -61,7 +61,7 @@ struct ProgramDigest {
         for template in cluster.templates where template.folder == nil {
             // The start of the first copy reports a list that cannot be read.
             let listed = (try? TemplateListing(template.entries, in: layout))?.files.values.map(\.source) ?? []
-            files += listed.filter { NameHint($0).isProgramOrSettings || File.beginsLikeProgram($0) }
+            files += listed.filter { FileKind.isCodeOrSettings($0) || File.beginsLikeProgram($0) }
         }
         if cluster.guessesSources {
             let project = ProjectSources(around: layout.directory)

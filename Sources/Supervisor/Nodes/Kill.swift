@@ -45,7 +45,7 @@ enum Kill {
         if let other = [time, power, torn].first(where: invocation.arguments.has) {
             throw .usage("--signal cannot be combined with --\(other.name)", of: invocation.verb)
         }
-        try NodeAction(operation: .kill, parameters: { $0.signal = signal }, participle: "signalled") { _, _ in .done }
+        try NodeAction(operation: .kill, parameters: { $0.signal = signal }, needsProcess: true, participle: "signalled") { _, _ in .done }
             .run(invocation)
     }
 

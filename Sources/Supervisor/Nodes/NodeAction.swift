@@ -24,6 +24,8 @@ struct NodeAction: Sendable {
     let operation: Route.Operation
     var parameters: @Sendable (inout APIQuery) -> Void = { _ in }
     var body: [UInt8] = []
+    /// Whether `all` stands only for the nodes that have a process.
+    var needsProcess = false
     /// The past participle for reports, such as `stopped`.
     let participle: String
     /// Compares a node's status before the operation with the present one.
@@ -86,7 +88,7 @@ struct NodeAction: Sendable {
         case .stop: true
         case .restart: !node.runsOnRequest && !runsOnce
         case .start: !node.runsOnRequest && !runsOnce && !node.isDone
-        default: !node.isJob || node.state == .paused
+        default: (!node.isJob || node.state == .paused) && (node.pid != nil || !needsProcess)
         }
     }
 
@@ -128,8 +130,8 @@ struct NodeAction: Sendable {
         if operation == .start {
             let running = before.nodes.filter { $0.pid != nil && [.starting, .ready, .unready].contains($0.state) }
             report.alreadyRunning = Set(running.map(\.name))
-            report.add(earlier: try earlierNodes(startedWith: names, after: before, client))
         }
+        if startsNodes { report.add(earlier: try earlierNodes(startedWith: names, after: before, client)) }
         if !report.done.isEmpty { try wait(for: &report, Self.byName(before), watch, until: deadline) }
         return report
     }

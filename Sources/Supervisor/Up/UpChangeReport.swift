@@ -31,7 +31,12 @@ extension UpChangeReport {
 
         // The advice differs for paused nodes. Even a new daemon may have taken some over.
         let isAllApplied = after.outOfDate.isEmpty && after.settings.isEmpty
-        let unapplied = changes.unapplied(paused: isAllApplied ? [] : try daemon.client.status().pausedNodes)
+        let status = isAllApplied ? nil : try daemon.client.status()
+        // A node that this `up` has left out gets its changes from the `up` that starts it.
+        let leftOut = Set(status?.nodes.filter { $0.state == .stopped && !$0.isDone }.map(\.name) ?? [])
+        var pending = after
+        pending.nodes.removeAll { leftOut.contains($0.name) }
+        let unapplied = ChangeNotes(pending, up.console).unapplied(paused: status?.pausedNodes ?? [])
         standingNotes = changes.keptFiles(of: isUpdate ? nil : started) + unapplied
 
         let unexplainedEdits = UnexplainedEdits(comparison: after, layout: layout, console: up.console)

@@ -109,3 +109,50 @@ def test_a_signal_reaches_only_the_main_process_and_is_no_fault(parts):
         parts.say("kill", "web", "--signal", *words, code=2)
     parts.say("stop", "web")
     parts.say("kill", "--signal", "HUP", "web", code=1)
+
+
+@pytest.mark.parametrize("command", ["COLOUR=red sh ../server.sh", "cd . && sh ../server.sh; true", "sh ../wrapper.sh"])
+def test_a_signal_passes_a_shell_that_only_waits_for_the_server(parts, command):
+    parts.write("server.sh", "trap 'touch reloaded' HUP; touch open; while :; do sleep 600 & wait; done")
+    parts.write("wrapper.sh", "sh ../server.sh; true")
+    parts.configure(roles={"web": server("web", command=command)})
+    parts.say("up")
+    parts.say("kill", "--signal", "HUP", "web")
+    eventually(parts.path("node-1/reloaded").exists, "the server has got the signal")
+    assert parts.cluster.node(1)["last_exit"] is None
+
+
+def test_all_means_the_running_nodes_and_an_exit_after_a_signal_needs_no_explanation(parts):
+    command = "trap 'exit 0' TERM; touch open; sleep 600 & wait"
+    parts.configure(roles=parts.settings["roles"] | {"db": server("db", command=command)})
+    parts.say("up", "db")
+    assert json.loads(parts.cluster.do("kill", "--signal", "TERM", "all", "--json"))["nodes"] == ["node-1"]
+    eventually(lambda: parts.cluster.node(1)["last_exit"], "the server has exited")
+    assert not parts.cluster.node(1)["last_exit"].get("explanation")
+
+
+def test_restart_brings_up_what_a_role_needs_for_its_first_run(parts):
+    seed = {"job": "once", "command": "touch ../seeded", "after": "db"}
+    parts.configure(roles={"db": server("db"), "seed": seed, "web": server("web", after="seed")})
+    parts.say("up", "db")
+    parts.say("restart", "all")
+    assert states(parts) == ["ready", "stopped", "ready"]
+    assert not parts.path("seeded").exists()
+
+
+def test_an_update_does_not_run_a_migration_without_its_database(parts):
+    migrate = {"job": "always", "command": "test -e ../node-1/open", "after": "db"}
+    parts.configure(roles={"db": server("db"), "migrate": migrate, "web": server("web", after="migrate")})
+    parts.say("up")
+    parts.say("stop", "db")
+    parts.path("node-1/open").unlink()
+    parts.say("restart", "web", "--update")
+    assert states(parts) == ["ready", "stopped", "ready"]
+
+
+def test_up_gives_no_advice_that_would_start_the_roles_that_it_has_left_out(parts):
+    parts.say("up", "db")
+    parts.configure(roles=parts.settings["roles"] | {"mail": server("post")})
+    assert "mail" not in parts.cluster.run("up", "db").stderr
+    parts.say("up")
+    assert "post" in parts.path("starts").read_text().split()

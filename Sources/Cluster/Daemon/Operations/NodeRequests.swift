@@ -54,8 +54,10 @@ package struct NodeRequests {
         throws(APIError)
     {
         if chosen.isEmpty { return }
+        // Only a server that has run before can do without its earlier roles.
+        let needsEarlierRoles = action == .start || chosen.contains { !$0.hasRun || $0.isJob }
         // In a hunt, only the story says which nodes run.
-        let withEarlierRoles = action == .start && !changes.parts.isHuntCopy
+        let withEarlierRoles = needsEarlierRoles && !changes.parts.isHuntCopy
         // `start` does nothing to a running program.
         let updating = updating && (action == .restart || chosen.contains { !$0.hasProcess })
         var request = ChangeRequest(

@@ -23,7 +23,10 @@ extension LinuxSpawner {
     func signalMainProcess(_ signal: Signal) throws(SystemCallError) {
         guard let main else { return }
         launcher.network.signalGuard(under: main.pid)?.prepare(for: signal, under: main.pid)
-        try main.send(signal)
+        // A shell that only waits for the server would die of a signal that it does not trap, and end the server too.
+        let isHandled = try ProcessStat.read(pid: main.pid)?.catches(signal) ?? true
+        let receiver = isHandled ? main.pid : ProcessTree.mainProcess(under: main.pid)
+        if receiver == main.pid { try main.send(signal) } else { try ProcessStat.read(pid: receiver)?.send(signal) }
     }
 
     /// In a partial mesh, each node that stops makes its neighbours dial others. With a thousand nodes, that load

@@ -16,6 +16,7 @@ package struct ChangePlanner {
     package static func plan(_ request: ChangeRequest, given facts: ClusterFacts) throws(APIError) -> ChangePlan {
         var planner = ChangePlanner(request, facts)
         try planner.requirePrograms()
+        try planner.requireNodesOfRoles()
         try planner.requireNodesOfHook()
         planner.chooseNamedNodes()
         planner.chooseServers()
@@ -60,6 +61,18 @@ package struct ChangePlanner {
         let advice: Sentence =
             diff.changes.contains(.setting(.command)) ? "Create that file, or correct `command`" : restart
         throw APIError(.configuration, "\(problem). \(advice)")
+    }
+
+    /// Refuses `up ROLE` if the role has no node that `up` would start.
+    private func requireNodesOfRoles() throws(APIError) {
+        for role in request.additions?.roles ?? [] {
+            if facts.new.all.contains(where: { $0.role?.name == role && !$0.runsOnRequest }) { continue }
+            let jobs = facts.nodes.filter { $0.role == role }
+            let advice =
+                jobs.isEmpty
+                ? Advice.add(role: role, isJob: facts.cluster.role(named: role)?.isJob == true) : Advice.start(jobs)
+            throw APIError(.conflict, advice.offered("`up` does not start \(role), because it has `nodes: 0`. To start it"))
+        }
     }
 
     /// Refuses to create only a part of a cluster that has a `ready` hook. The hook would wait for the other nodes for

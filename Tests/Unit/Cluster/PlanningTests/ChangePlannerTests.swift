@@ -97,6 +97,13 @@ import Testing
         )
     }
 
+    @Test(arguments: ["{nodes: 0}", "{nodes: 0, job: once, command: x}"])
+    func upRefusesARoleThatItWouldNotStart(role: String) throws {
+        let cluster = try DescribedCluster("roles: {db: {}, extra: \(role)}")
+        let error = #expect(throws: APIError.self) { try cluster.plan("up extra") }
+        #expect(error?.message.plain.hasSuffix("supervisor add extra") == true)
+    }
+
     @Test func theHookOfANewClusterNeedsAllRoles() throws {
         let hooked = shop + "\nhooks: {ready: [join]}"
         #expect(throws: APIError.self) { try DescribedCluster(hooked).plan("up web") }

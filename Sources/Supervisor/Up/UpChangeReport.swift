@@ -33,9 +33,11 @@ extension UpChangeReport {
         let isAllApplied = after.outOfDate.isEmpty && after.settings.isEmpty
         let status = isAllApplied ? nil : try daemon.client.status()
         // A node that this `up` has left out gets its changes from the `up` that starts it.
-        let leftOut = Set(status?.nodes.filter { $0.state == .stopped && !$0.isDone }.map(\.name) ?? [])
         var pending = after
-        pending.nodes.removeAll { leftOut.contains($0.name) }
+        for node in status?.nodes ?? [] where node.state == .stopped && !node.isDone {
+            pending.nodes.removeAll { $0.name == node.name }
+            pending.settings.removeAll { $0.hasPrefix("roles.\(node.role ?? "").") }
+        }
         let unapplied = ChangeNotes(pending, up.console).unapplied(paused: status?.pausedNodes ?? [])
         standingNotes = changes.keptFiles(of: isUpdate ? nil : started) + unapplied
 

@@ -54,17 +54,14 @@ package struct NodeRequests {
         throws(APIError)
     {
         if chosen.isEmpty { return }
-        // Only a server that has run before can do without its earlier roles.
-        let needsEarlierRoles = action == .start || chosen.contains { !$0.hasRun || $0.isJob }
-        // In a hunt, only the story says which nodes run.
-        let withEarlierRoles = needsEarlierRoles && !changes.parts.isHuntCopy
         // `start` does nothing to a running program.
         let updating = updating && (action == .restart || chosen.contains { !$0.hasProcess })
         var request = ChangeRequest(
             action,
             chosen.map(\.wanted),
             updating: updating,
-            withEarlierRoles: withEarlierRoles
+            haveAllRun: chosen.allSatisfy(\.hasRun),
+            isInHunt: changes.parts.isHuntCopy
         )
         request.shell = shell
         let (plan, configuration) = try changes.plan(request)

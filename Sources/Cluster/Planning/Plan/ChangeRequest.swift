@@ -62,11 +62,18 @@ extension ChangeRequest {
     }
 
     /// Creates the request of `start` or `restart`.
-    ///
-    /// - Parameter withEarlierRoles: whether the roles that the nodes come after start too.
-    package init(_ action: NodeStep.Action, _ nodes: [NodeSettings], updating: Bool, withEarlierRoles: Bool) {
+    package init(
+        _ action: NodeStep.Action,
+        _ nodes: [NodeSettings],
+        updating: Bool,
+        haveAllRun: Bool,
+        isInHunt: Bool = false
+    ) {
         self.init(changes: updating ? .all : .none)
-        scope = withEarlierRoles ? Self.scope(of: nodes) : .part(nodes: Set(nodes.map(\.name)))
+        // Only the restart of servers that have run before can do without their earlier roles.
+        let needsEarlierRoles = action == .start || !haveAllRun || nodes.contains(where: \.isJob)
+        // In a hunt, only the story says which nodes run.
+        scope = needsEarlierRoles && !isInHunt ? Self.scope(of: nodes) : .part(nodes: Set(nodes.map(\.name)))
         for node in nodes { named[node.name] = action }
     }
 

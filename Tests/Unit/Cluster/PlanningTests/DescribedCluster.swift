@@ -59,8 +59,8 @@ struct DescribedCluster {
         case "add":
             return try plan(ChangeRequest(AddNodes(.more(numbers.first ?? 1), role: roles.first), updating: false))
         case "save": return try plan(ChangeRequest(AddNodes(.present), updating: true))
-        case "start": return try plan(ChangeRequest(.start, named, updating: updates, withEarlierRoles: true))
-        case "restart": return try plan(ChangeRequest(.restart, named, updating: updates, withEarlierRoles: false))
+        case "start": return try plan(ChangeRequest(.start, named, updating: updates, haveAllRun: true))
+        case "restart": return try plan(ChangeRequest(.restart, named, updating: updates, haveAllRun: true))
         default: preconditionFailure("\(words[0]) is not a command")
         }
     }

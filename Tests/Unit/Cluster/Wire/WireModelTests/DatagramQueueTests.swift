@@ -55,7 +55,7 @@ private struct Datagrams {
 
     @Test func nothingSendsALostDatagramAgain() {
         var way = Datagrams { ($0.loss, $0.retransmits) = (1, true) }
-        #expect(way.send("node-1") == .isLost)
+        #expect(way.send("a") == .isLost)
         #expect(way.queue.nextArrival == nil)
     }
 
@@ -67,39 +67,39 @@ private struct Datagrams {
 
     @Test func delayedDatagramsKeepTheirOrderWhenTheDelayEnds() {
         var way = Datagrams { $0.delayMilliseconds = 50 }
-        way.send("node-1")
+        way.send("a")
         #expect(way.arrived(after: .milliseconds(49)) == [])
-        way.send("node-2")
-        #expect(way.arrived(after: .milliseconds(1)) == ["node-1"])
+        way.send("b")
+        #expect(way.arrived(after: .milliseconds(1)) == ["a"])
         way.link.apply(.none, seed: 1)
         #expect(way.send("c") == .waits(nil))
         way.queue.hasten(way.link, now: way.now)
-        #expect(way.arrived() == ["node-2", "c"])
+        #expect(way.arrived() == ["b", "c"])
     }
 
     @Test(arguments: [0, 500])
     func distanceIsNoFaultAndOutlastsHealing(delay: Int) {
         var way = Datagrams { $0.delayMilliseconds = delay }
         way.link.path = .between(.singapore, .sydney)
-        way.send("node-1")
+        way.send("a")
         #expect(way.queue.nextArrival == way.now + .milliseconds(48 + delay))
         #expect(way.link.takeContacts().isEmpty == (delay == 0))
         way.link.apply(.none, seed: 1)
         way.queue.hasten(way.link, now: way.now)
         #expect(way.arrived(after: .milliseconds(47)) == [])
-        #expect(way.arrived(after: .milliseconds(1)) == ["node-1"])
+        #expect(way.arrived(after: .milliseconds(1)) == ["a"])
     }
 
     @Test func aDuplicatedDatagramArrivesTwice() {
         var way = Datagrams { $0.duplication = 1 }
-        way.send("node-1")
-        #expect(way.arrived() == ["node-1", "node-1"])
+        way.send("a")
+        #expect(way.arrived() == ["a", "a"])
     }
 
     @Test func aReorderedDatagramFollowsTheNextOneOrGivesUpWaiting() {
         var way = Datagrams { $0.reordering = 1 }
-        for text in ["node-1", "node-2", "c"] { way.send(text) }
-        #expect(way.arrived() == ["node-2", "node-1"])
+        for text in ["a", "b", "c"] { way.send(text) }
+        #expect(way.arrived() == ["b", "a"])
         #expect(way.queue.nextArrival == way.now + DatagramQueue.reorderTimeout)
         #expect(way.arrived(after: DatagramQueue.reorderTimeout) == ["c"])
     }
@@ -107,19 +107,19 @@ private struct Datagrams {
     @Test func aTrappedDatagramIsOvertaken() {
         var way = Datagrams()
         way.traps.arm(Trap(id: 4))
-        let held = TrappedMessage(traps: [Trap(id: 4, nth: 0)], type: "", summary: #"datagram of 1 byte ("node-1")"#)
-        #expect(way.send("node-1") == .waits(held))
-        #expect(way.send("node-2") == .passes)
+        let held = TrappedMessage(traps: [Trap(id: 4, nth: 0)], type: "", summary: #"datagram of 1 byte ("a")"#)
+        #expect(way.send("a") == .waits(held))
+        #expect(way.send("b") == .passes)
         way.queue.releaseTraps(now: way.now) { $0 == 5 }
         #expect(way.arrived() == [])
         way.queue.releaseTraps(now: way.now) { $0 == 4 }
-        #expect(way.arrived() == ["node-1"])
+        #expect(way.arrived() == ["a"])
     }
 
     @Test func onlyWhatHasHitADatagramIsMet() {
         func effects(isCut: Bool = false, _ change: (inout LinkImpairment) -> Void) -> [FaultContact.Effect] {
             var way = Datagrams(change)
-            way.send("node-1", isCut: isCut)
+            way.send("a", isCut: isCut)
             return way.link.takeContacts().map(\.effect)
         }
         #expect(effects { ($0.loss, $0.duplication, $0.reordering) = (1e-9, 1e-9, 1e-9) } == [])

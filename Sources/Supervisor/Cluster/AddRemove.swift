@@ -138,23 +138,15 @@ enum Remove {
         throws(Failure)
     {
         var report = NodeReport([], "removed")
-        var names = try selection.names(in: client)
+        let names = try selection.names(in: client)
         let (keeps, isForced) = (invocation.arguments.has(keep), invocation.arguments.has(force))
         let bin = Bin(client.layout)
         let newestBefore = try? bin.entry(nil)
         // The nodes of one request share an entry of the bin.
-        if names.count > 1, case let known = try client.status().nodes.map(\.name),
-            case let listed = names.filter(known.contains).distinct, listed.count > 1
-        {
-            try report.note(listed, client) { .removal(of: $0, keepsFolder: keeps, isForced: isForced) }
-            names.removeAll(where: listed.contains)
-        }
-        for node in names {
-            var kept: [KeptPool] = []
-            try report.note(node) { () throws(Failure) in
-                kept = try client.remove(node, keepsFolder: keeps, isForced: isForced).keptPools
-            }
-            report.keptPools += kept
+        let subject: Sentence = names.count == 1 ? .node(names[0]) : "a node"
+        let lack: Sentence = "\(subject) has not exited, or is still handing over its transactions"
+        try report.request(for: names, among: try client.status(), client, lacking: lack) {
+            .removal(of: $0, keepsFolder: keeps, isForced: isForced)
         }
         defer { if !report.done.isEmpty { ChangeNotes.reportOldLists(client, invocation.console) } }
         try report.show(invocation)

@@ -3,7 +3,6 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
-import JSON
 import Posix
 import Supervision
 
@@ -17,9 +16,6 @@ struct NodeAction: Sendable {
         /// The node was stopped or paused before it was ready.
         case halted(NodeStatus)
     }
-
-    /// How many nodes are asked at once, each over a connection of its own.
-    private static let batchSize = 64
 
     let operation: Route.Operation
     var parameters: @Sendable (inout APIQuery) -> Void = { _ in }
@@ -156,43 +152,11 @@ struct NodeAction: Sendable {
         until deadline: Instant
     ) throws(Failure) -> NodeReport {
         var report = NodeReport([], participle)
-        var names = names
-        if startsNodes || operation == .stop, let ordered = status.nodesNeedingOrder(among: names, for: operation) {
-            let patient = try ControlClient(client.layout, client.waiter.until(deadline))
-            try report.note(ordered, patient, ignoringTimeout: true) {
-                APICall(operation, on: $0, body: body, query: parameters)
-            }
-            names.removeAll(where: ordered.contains)
-        }
-        for start in stride(from: 0, to: names.count, by: Self.batchSize) {
-            let batch = names[start...].prefix(Self.batchSize)
-            try request(for: batch, client.layout, client.waiter.until(deadline), &report)
+        let patient = try ControlClient(client.layout, client.waiter.until(deadline))
+        try report.request(for: names, among: status, patient, ignoringTimeout: true) {
+            APICall(operation, on: $0, body: body, query: parameters)
         }
         return report
-    }
-
-    /// Sends all requests before reading the first response: the daemon responds only when a node is done.
-    private func request(
-        for names: some Sequence<NodeName>,
-        _ layout: Layout,
-        _ waiter: DaemonWaiter,
-        _ report: inout NodeReport
-    ) throws(Failure) {
-        let requests = try names.map { name throws(Failure) in
-            let client = try ControlClient(layout, waiter)
-            try client.send(APICall(operation, on: name.text, body: body, query: parameters))
-            return (name, client)
-        }
-        for (name, client) in requests {
-            try report.note(name) { () throws(Failure) in
-                do throws(Failure) {
-                    try client.answer(lacking: "\(node: name) is not \(participle)")
-                } catch {
-                    // Ignore a timeout here: `wait` then reports the node's state, which tells the user more.
-                    if error.exitCode != .timedOut { throw error }
-                }
-            }
-        }
     }
 
     private func wait(
@@ -249,18 +213,4 @@ extension NodeAction.Outcome {
     }
 
     static func when(_ isDone: Bool) -> NodeAction.Outcome { isDone ? .done : .waiting }
-}
-
-extension ClusterStatus {
-    /// Returns the nodes to send in a single request, so that the daemon can order them by `after`. Returns nil if the
-    /// order does not matter.
-    ///
-    /// The order matters if the nodes have different roles. For `start`, it also matters within one role, because the
-    /// role's dependencies start first.
-    fileprivate func nodesNeedingOrder(among names: [NodeName], for operation: Route.Operation) -> [NodeName]? {
-        let roles = Dictionary(uniqueKeysWithValues: nodes.compactMap { node in node.role.map { (node.name, $0) } })
-        let named = names.filter { roles[$0] != nil }.distinct
-        let count = operation == .start ? named.count : Set(named.compactMap { roles[$0] }).count
-        return count > 1 ? named : nil
-    }
 }

@@ -34,32 +34,38 @@ struct NodeReport {
         }
     }
 
-    /// Sends one request for several nodes, and records the result of each.
+    /// Sends one request for all the nodes, so that the daemon can order them by `after`. Records the result of each.
     ///
     /// - Parameters:
     ///   - ignoringTimeout: true if the caller goes on to report the nodes' states, which tell the user more.
     ///   - call: returns the request for the list of the nodes.
-    mutating func note(
-        _ nodes: [NodeName],
+    mutating func request(
+        for nodes: [NodeName],
+        among status: @autoclosure () throws(Failure) -> ClusterStatus,
         _ client: ControlClient,
+        lacking lack: Sentence? = nil,
         ignoringTimeout: Bool = false,
         call: (String) -> APICall
-    )
-        throws(Failure)
-    {
-        let list = nodes.map { String($0.number) }.joined(separator: ",")
-        let results: [Failure?]
+    ) throws(Failure) {
+        // The daemon would refuse a whole list because of one node that it does not know.
+        let known = Set(nodes.count > 1 ? try status().nodes.map(\.name) : nodes)
+        let listed = nodes.filter(known.contains).distinct
+        var results: [Failure?] = []
         do throws(Failure) {
-            let bytes = try client.request(call(list), lacking: "not all nodes are \(participle)")
-            let answer = try ControlClient.read(ListAnswer(parsing: bytes))
-            keptPools += answer.keptPools
-            results = answer.errors.map { $0.map { Failure($0) } }
+            if !listed.isEmpty {
+                let list = listed.map { String($0.number) }.joined(separator: ",")
+                let bytes = try client.request(call(list), lacking: lack ?? "not all nodes are \(participle)")
+                let answer = try ControlClient.read(ListAnswer(parsing: bytes, isList: listed.count > 1))
+                keptPools += answer.keptPools
+                results = answer.errors.map { $0.map { Failure($0) } }
+            }
         } catch {
-            results = nodes.map { _ in ignoringTimeout && error.exitCode == .timedOut ? nil : error }
+            results = listed.map { _ in ignoringTimeout && error.exitCode == .timedOut ? nil : error }
         }
-        for (node, failure) in zip(nodes, results) {
+        for (node, failure) in zip(listed, results) {
             try note(node) { () throws(Failure) in if let failure { throw failure } }
         }
+        for node in nodes where !known.contains(node) { fail(node, Failure(APIError.noNode(node.text))) }
     }
 
     /// Adds the nodes that the daemon has started before the named ones.

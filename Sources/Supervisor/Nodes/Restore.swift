@@ -1,7 +1,6 @@
 import ClusterFiles
 import CommandKit
 import ControlAPI
-import Supervision
 
 extension Verb {
     static let restore = Verb(

@@ -33,7 +33,7 @@ struct MeshCheck {
         let together = rules.filter { $0.setup == .mesh }
         if together.contains(where: { $0.obstacle(verdicts) == nil }) {
             // Remove the first node, because the earlier rules have changed its folder and the mesh needs a fresh one.
-            try client.remove(mesh.node(.first).name, keepsFolder: false, isForced: false)
+            try client.request(APICall(.removeNode, on: .first), lacking: "\(node: NodeName.first) has not exited")
             try startNodes(TemporaryMesh.nodeCount)
         }
         try examine(TemporaryMesh.nodeCount, together, &verdicts)

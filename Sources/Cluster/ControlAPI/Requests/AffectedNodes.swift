@@ -51,8 +51,10 @@ package struct ListAnswer: Sendable {
     package let errors: [APIError?]
     package let keptPools: [KeptPool]
 
-    package init(parsing bytes: [UInt8]) throws(DocumentError) {
-        let answers = try FieldReader(parsing: bytes).objects("nodes")
+    /// - Parameter isList: false if the request has named a single node, which gets its answer without a list around it.
+    package init(parsing bytes: [UInt8], isList: Bool) throws(DocumentError) {
+        let document = try FieldReader(parsing: bytes)
+        let answers = isList ? try document.objects("nodes") : [document]
         keptPools = Array(try answers.map { answer throws(DocumentError) in try answer.keptPools() }.joined())
         errors = try answers.map { answer throws(DocumentError) in
             answer.has("error") ? try APIError(answer) : nil

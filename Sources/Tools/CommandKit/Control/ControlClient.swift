@@ -1,7 +1,6 @@
 import ClusterFiles
 import ControlAPI
 import HTTP1
-import JSON
 import Posix
 import Supervision
 
@@ -13,8 +12,6 @@ package final class ControlClient {
     package let layout: Layout
     package let waiter: DaemonWaiter
     private var connection: ControlConnection?
-    /// How many requests have no response yet.
-    private var unanswered = 0
 
     /// Connects to the daemon.
     ///
@@ -82,16 +79,6 @@ package final class ControlClient {
         }
         let bytes = try request(call)
         return try Self.read(Comparison(parsing: bytes))
-    }
-
-    @discardableResult
-    package func remove(_ node: NodeName, keepsFolder: Bool, isForced: Bool) throws(Failure) -> AffectedNodes {
-        let call = APICall.removal(of: node.text, keepsFolder: keepsFolder, isForced: isForced)
-        let answer = try request(
-            call,
-            lacking: "\(node: node) has not exited, or is still handing over its transactions"
-        )
-        return try Self.read(AffectedNodes(parsing: answer))
     }
 
     /// Submits a transaction, and waits until it is stored.
@@ -198,24 +185,19 @@ package final class ControlClient {
     }
 
     /// Sends a request; ``answer(lacking:)`` then waits until it is carried out.
-    package func send(_ call: APICall, fields: [(String, String)] = []) throws(Failure) {
-        if unanswered == 0, connection?.isClosed != false {
+    private func send(_ call: APICall, fields: [(String, String)] = []) throws(Failure) {
+        if connection?.isClosed != false {
             connection = try ControlConnection(to: layout, limits: Self.limits, waiter)
         }
         guard let connection else { throw .disconnected(layout) }
         try connection.send(call, fields: fields)
-        unanswered += 1
     }
 
-    /// Waits for the response to the oldest request, and returns its body.
+    /// Waits for the response, and returns its body.
     ///
     /// - Parameter lack: what is missing until the daemon responds; nil if it should respond at once.
     /// - Throws: the daemon's error, or ``ExitCode/timedOut``.
-    @discardableResult
-    package func answer(lacking lack: Sentence? = nil) throws(Failure) -> [UInt8] {
-        precondition(unanswered > 0, "a response needs a request")
-        unanswered -= 1
-        // The response to an earlier request may have been the last one of the connection.
+    private func answer(lacking lack: Sentence? = nil) throws(Failure) -> [UInt8] {
         guard let connection else { throw .disconnected(layout) }
         // After half a response the connection cannot be used again.
         self.connection = nil

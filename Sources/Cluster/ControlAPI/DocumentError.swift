@@ -155,10 +155,6 @@ package struct FieldReader {
         try array(name, of: "strings") { $0.string }
     }
 
-    package func integers(_ name: String) throws(DocumentError) -> [Int] {
-        try array(name, of: "whole numbers") { element in element.number?.integer.flatMap { Int(exactly: $0) } }
-    }
-
     package func objects(_ name: String) throws(DocumentError) -> [FieldReader] {
         guard let elements = value[name]?.array else { throw bad(name, "an array of objects") }
         var readers: [FieldReader] = []

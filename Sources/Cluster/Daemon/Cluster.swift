@@ -5,7 +5,6 @@ import DaemonNetwork
 import NodeDisk
 import Planning
 import Posix
-import Supervision
 
 // The daemon is one thread with one event loop. A part gets values and the few services that it uses, and reports events.
 // Each folder uses only those below it.

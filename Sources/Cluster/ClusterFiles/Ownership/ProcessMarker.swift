@@ -1,6 +1,5 @@
 import Basics
 import Posix
-import Supervision
 
 /// Recognises a node's processes by a variable in their environment, whoever started them and whatever the state file
 /// says.

@@ -1,6 +1,5 @@
 import ClusterConfig
 import Posix
-import Supervision
 
 /// Returns a cluster to its owner after root has run it, as with `sudo supervisor up`.
 ///

@@ -1,4 +1,3 @@
-import JSON
 import Supervision
 
 /// The body of `POST /v1/down` and of `DELETE /v1/nodes/{name}`.

@@ -1,5 +1,4 @@
 import Basics
-import JSON
 import Supervision
 
 /// An event of the cluster: a line of `supervisor events --json`, and an event of `GET /v1/events`.

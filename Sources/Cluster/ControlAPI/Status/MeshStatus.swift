@@ -1,4 +1,3 @@
-import JSON
 import Supervision
 
 /// The state of the mesh.

@@ -1,7 +1,6 @@
 import ClusterConfig
 import ControlAPI
 import EventLoop
-import Supervision
 
 /// Joins the parts of a split mesh, by telling built-in nodes whom to dial.
 ///

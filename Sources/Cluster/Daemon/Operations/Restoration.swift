@@ -4,7 +4,6 @@ import ClusterFiles
 import ControlAPI
 import Planning
 import Posix
-import Supervision
 
 /// Restores the nodes of an earlier daemon: their folders, and the processes that are still running.
 struct Restoration {

@@ -4,7 +4,6 @@ import ClusterFiles
 import ControlAPI
 import DaemonNetwork
 import Planning
-import Supervision
 
 /// Handles `up`, `add` and `undelete`. Passes the request to the ``ChangeExecutor``, and builds the reply.
 package final class UpOperation {

@@ -5,7 +5,6 @@ import Daemon
 import DaemonNetwork
 import JSON
 import Posix
-import Supervision
 
 /// Requests about the faults of a node's machine: its clock, its disk and its power.
 extension ControlServer {

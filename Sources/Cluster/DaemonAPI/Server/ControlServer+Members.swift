@@ -2,7 +2,6 @@ import ClusterConfig
 import ControlAPI
 import Daemon
 import NodeDisk
-import Supervision
 
 /// The requests with which a hunt changes who is in a cluster, and what they run. Only a temporary copy takes them,
 /// because the state file does not record what they do.

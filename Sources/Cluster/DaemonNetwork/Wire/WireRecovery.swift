@@ -1,7 +1,6 @@
 import Basics
 import ClusterFiles
 import Posix
-import Supervision
 import WireCalls
 
 /// Finds the nodes and connections that have escaped the interception while no daemon ran, and brings them back under it.

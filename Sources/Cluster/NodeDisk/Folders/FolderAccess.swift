@@ -1,7 +1,6 @@
 import ClusterConfig
 import ClusterFiles
 import Posix
-import Supervision
 
 /// Keeps other users out of the folders that ``NodeFolderMaker`` makes.
 ///

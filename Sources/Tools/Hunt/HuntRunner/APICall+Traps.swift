@@ -11,7 +11,7 @@ extension APICall {
             $0.nth = trigger.nth
             $0.deliversHalf = kind.tearsMessage
             $0.messageType = trigger.type
-            $0.sender = sender.map(String.init)
+            $0.sender = sender?.text
             $0.fileOperation = trigger.fileCall?.operation
             $0.file = trigger.fileCall?.file
             $0.newFile = trigger.fileCall?.newFile

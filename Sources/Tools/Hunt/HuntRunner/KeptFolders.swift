@@ -4,7 +4,6 @@ import ClusterFiles
 import Copies
 import Glibc
 import Posix
-import Supervision
 
 /// Copies the folders of a life's nodes, because a rare breach may not come again, and their files are its evidence.
 struct KeptFolders {

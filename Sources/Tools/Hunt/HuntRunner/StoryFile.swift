@@ -5,7 +5,6 @@ import ControlAPI
 import Glibc
 import HuntStories
 import Inspect
-import JSON
 import Posix
 import Supervision
 

@@ -3,7 +3,6 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
-import Supervision
 
 /// Draws the state of `top` as lines that fill a window of any size:
 ///

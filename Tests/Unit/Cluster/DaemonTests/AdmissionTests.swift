@@ -31,7 +31,7 @@ import Testing
 
     private func hook(_ nodes: [Fake], failed: [NodeName] = []) -> String? {
         Admission(nodes: nodes).nextHook(failed: failed).map { hook, node, admitted in
-            "\(hook.rawValue) in \(node.wanted.name) for \(admitted.map(\.wanted.name.number))"
+            "\(hook.rawValue) in \(node.wanted.name.number) for \(admitted.map(\.wanted.name.number))"
         }
     }
 

@@ -52,10 +52,10 @@ import Testing
     @Test func aLinkInItsPlaceIsLeftWithWhatItPointsTo() throws {
         try withNode { folders, identity in
             let path = folders.layout.nodePath("node-1")
-            try File.rename(path, to: "\(path)-moved")
-            #expect(symlink("node-1-moved", path) == 0)
+            try File.rename(path, to: folders.layout.nodePath("node-9"))
+            #expect(symlink("node-9", path) == 0)
             #expect(try folders.delete("node-1", identity) == .foreign)
-            #expect(try folders.isOurs("node-1-moved", identity))
+            #expect(try folders.isOurs("node-9", identity))
         }
     }
 

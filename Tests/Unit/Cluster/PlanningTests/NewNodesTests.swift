@@ -27,7 +27,7 @@ import Testing
         cluster.facts.folders.entries = kept.mapValues { _ in .kept }
         cluster.facts.folders.keptRoles = kept
         return try cluster.plan(command).new.settings.map {
-            "\($0.name) \($0.role?.name ?? "") \($0.role?.index ?? 0)"
+            "\($0.name.number) \($0.role?.name ?? "") \($0.role?.index ?? 0)"
         }
     }
 

@@ -10,7 +10,7 @@ struct ExportTopicTests {
         switch setting {
         case .addresses:
             [
-                "number", "name", "role", "host", "port", "usualPort", "address", "usesWebSocket", "worker.port",
+                "name", "exportedName", "role", "host", "port", "usualPort", "address", "usesWebSocket", "worker.port",
                 "worker.portByIndex", "worker.ports", "worker.portNumbers",
             ]
         case .program: ["worker.command", "commandKey", "worker.environment", "sources"]

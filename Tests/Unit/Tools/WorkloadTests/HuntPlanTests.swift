@@ -227,7 +227,7 @@ struct HuntPlanTests {
             location,
             from: HTTPCall(method: "GET", target: "/kv/k1?a", body: "", port: NodePort(4_001, of: nodes[0], Loopback()))
         )
-        #expect(found.map { "\($0.node) \($1)" } == place)
+        #expect(found.map { "\($0.node.number) \($1)" } == place)
     }
 
     @Test(arguments: [

@@ -1,8 +1,6 @@
 import Basics
 import ControlAPI
-import JSON
 import Posix
-import Supervision
 
 /// A dial or a datagram of the client, which a ``ClientLink`` sends to the daemon.
 package struct ClientLinkRequest {

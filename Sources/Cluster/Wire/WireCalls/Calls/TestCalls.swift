@@ -2,7 +2,6 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
-import JSON
 import Posix
 
 /// Shows a test the loopback of its copy, so that an address which a node gives to a client leads to the copy.

@@ -1,6 +1,5 @@
 import EventLoop
 import Posix
-import Supervision
 import WireCalls
 
 /// Listens on one port of `publish`, and leads each client to the node. Clients meet no faults, and are not recorded.

@@ -1,6 +1,5 @@
 import ControlAPI
 import JSON
-import Supervision
 
 extension PastFault {
     /// - Parameters:

@@ -242,7 +242,8 @@ final class ClusterSimulation {
         )
         if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
         for node in chosen where operation == .start || operation == .restart { stopped[node.name] = nil }
-        for earlier in cluster?.parts.nodes.all ?? [] where operation == .start {
+        let isFirstRun = operation == .restart && chosen.contains { !$0.hasRun || $0.isJob }
+        for earlier in cluster?.parts.nodes.all ?? [] where operation == .start || isFirstRun {
             if chosen.contains(where: { $0.wanted.comesAfter(earlier.wanted) }) { stopped[earlier.name] = nil }
         }
         let before = operation == .stop || operation == .restart ? undisturbed : []

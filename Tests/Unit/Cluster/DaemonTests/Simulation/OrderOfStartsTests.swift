@@ -41,7 +41,7 @@ import Testing
                 group.spawner?.groupChanged()
             }
             guard let hook = machine.hook.take() else { continue }
-            steps.append("\(hook.name) \(hook.node)")
+            steps.append("\(hook.name) \(hook.node.number)")
             machine.folders[hook.node]?.isAnnounced = true
             hook.done(NodeCommand.Result())
         }
@@ -84,7 +84,7 @@ import Testing
 
     @Test func aRemovedNodeKeepsItsLabelForItsLastEvents() throws {
         let cluster = try up(nil, roles)
-        let shard = try #require(cluster.parts.nodes["3"])
+        let shard = try #require(cluster.parts.nodes[3])
         cluster.requests.remove([shard], keepingFolders: false, isForced: true) { _, _ in }
         settle(cluster)
         let removal = try #require(cluster.parts.events.unwritten.first { $0.kind == .nodeRemoved })
@@ -113,7 +113,7 @@ import Testing
         let cluster = try up(1, "restart: {policy: never}\nhooks: {adding: [adding], removed: [removed]}")
         crashing = [2]
         add(.more(2), to: cluster)
-        let node = try #require(cluster.parts.nodes["2"])
+        let node = try #require(cluster.parts.nodes[2])
         for _ in 1...2 { cluster.requests.remove([node], keepingFolders: false, isForced: false) { _, _ in } }
         settle(cluster)
         #expect(steps == ["start [1]", "adding 2", "start [2]", "adding 3", "start [3]", "removed 2"])

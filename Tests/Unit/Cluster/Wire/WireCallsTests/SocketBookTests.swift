@@ -36,7 +36,7 @@ extension SocketBook {
     /// Returns `2 127.0.0.1:4002`, with `-` for no node.
     fileprivate func leads(_ dialled: String, _ transport: IPProtocol = .tcp, from node: NodeName = 1) -> String {
         let found = destination(address(dialled), transport, from: node)
-        return "\(found.node.map(String.init) ?? "-") \(found.address)"
+        return "\(found.node.map { String($0.number) } ?? "-") \(found.address)"
     }
 }
 

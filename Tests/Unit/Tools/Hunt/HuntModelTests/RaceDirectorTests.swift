@@ -28,7 +28,9 @@ import Testing
                     (gate.trap.from, gate.trap.to, gate.trap.type ?? type) == (from, to, type)
                 }
                 for id in matching.keys { traps[id]?.seen += 1 }
-                held.append(("\(type) \(from)>\(to)", Set(matching.filter { $1.seen + 1 >= $1.trap.nth }.keys)))
+                held.append(
+                    ("\(type) \(from.number)>\(to.number)", Set(matching.filter { $1.seen + 1 >= $1.trap.nth }.keys))
+                )
                 perform([])
                 for id in matching.filter({ $1.seen + 1 == $1.trap.nth }).keys.sorted() {
                     perform(director.sprang(id, name: type, at: now))
@@ -50,8 +52,8 @@ import Testing
                     for index in held.indices { held[index].traps.remove(id) }
                     deliver()
                 case .restart(let node):
-                    log.append("restart \(node)")
-                    held.removeAll { $0.text.hasSuffix(">\(node)") }
+                    log.append("restart \(node.number)")
+                    held.removeAll { $0.text.hasSuffix(">\(node.number)") }
                     perform(director.restarted(at: now))
                 case .finish: log.append("finish")
                 }

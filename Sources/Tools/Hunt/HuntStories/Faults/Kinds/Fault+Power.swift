@@ -17,7 +17,7 @@ extension Fault.Kind {
                 evidence: .lostData,
                 begin: { cut, _ in
                     let call = APICall(.cutPower) {
-                        $0.nodeList = cut.nodes.map(String.init).joined(separator: ",")
+                        $0.nodeList = cut.nodes.map(\.text).joined(separator: ",")
                         $0.downtime = .seconds(Fault.secondsDead)
                         $0.tornShare = cut.fault.share
                         $0.isAtSectors = cut.fault.tearsAtSectors

@@ -24,7 +24,7 @@ package struct NamedPaths: Sendable {
         let settings = plan.templates.flatMap { Self.settingsFiles(of: $0, in: layout) }
         // Resolve paths from node-0, which never exists, so that `..` cannot lead through a symbolic link of the
         // user's.
-        let nodeFolder = layout.nodePath(NodeName(0))
+        let nodeFolder = layout.path(of: "node-0")
         for text in Set(texts) { add(text, from: nodeFolder) }
         for node in nodes where node.worker.directory != nil || !node.worker.environmentFiles.isEmpty {
             let path = node.workingPath(in: layout)

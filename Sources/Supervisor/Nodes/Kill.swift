@@ -45,8 +45,13 @@ enum Kill {
         if let other = [time, power, torn].first(where: invocation.arguments.has) {
             throw .usage("--signal cannot be combined with --\(other.name)", of: invocation.verb)
         }
-        try NodeAction(operation: .kill, parameters: { $0.signal = signal }, needsProcess: true, participle: "signalled") { _, _ in .done }
-            .run(invocation)
+        try NodeAction(
+            operation: .kill,
+            parameters: { $0.signal = signal },
+            needsProcess: true,
+            participle: "signalled"
+        ) { _, _ in .done }
+        .run(invocation)
     }
 
     private static func cutPower(for time: Duration?, _ invocation: Invocation) throws(Failure) {

@@ -71,7 +71,10 @@ package struct ChangePlanner {
             let advice =
                 jobs.isEmpty
                 ? Advice.add(role: role, isJob: facts.cluster.role(named: role)?.isJob == true) : Advice.start(jobs)
-            throw APIError(.conflict, advice.offered("`up` does not start \(role), because it has `nodes: 0`. To start it"))
+            throw APIError(
+                .conflict,
+                advice.offered("`up` does not start \(role), because it has `nodes: 0`. To start it")
+            )
         }
     }
 

@@ -74,7 +74,7 @@ struct ProgramDigest {
         files += cluster.foundingMembers.flatMap(\.worker.environmentFiles).map { layout.path(of: $0) }
         let commands = cluster.foundingMembers.flatMap(\.program.command) + (setup.oldVersion?.command ?? [])
         let folders =
-            (CurrentProcess.environment()["PATH"] ?? "").split(separator: ":") + [layout.nodePath(.first)[...]]
+            (CurrentProcess.environment()["PATH"] ?? "").split(separator: ":") + [layout.path(of: "node-0")[...]]
         for word in Set(commands.flatMap { $0.split(whereSeparator: \.isWhitespace) }) where !word.hasPrefix("/dev/") {
             files += word.hasPrefix("/") ? [String(word)] : folders.map { "\($0)/\(word)" }
         }

@@ -219,12 +219,13 @@ package enum SupervisorMessage: Equatable, Sendable {
             self = .submit(request: try fields.integer("request"), message: try fields.string("message"))
         case "shutdown":
             self = .shutdown
-        case "mesh":
-            self = .mesh(try fields.decode("order"))
         case "ask":
             self = .ask(request: try fields.integer("request", in: 0...Int.max), try fields.decode("question"))
         default:
-            throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
+            guard let order = try MeshOrder(fields) else {
+                throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
+            }
+            self = .mesh(order)
         }
     }
 
@@ -250,7 +251,7 @@ package enum SupervisorMessage: Equatable, Sendable {
         case .submit(let request, let message):
             ["type": "submit", "request": .integer(request), "message": .string(message)]
         case .mesh(let order):
-            ["type": "mesh", "order": order.encoded]
+            order.json
         case .ask(let request, let question):
             ["type": "ask", "request": .integer(request), "question": question.encoded]
         case .shutdown:

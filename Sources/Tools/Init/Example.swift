@@ -7,8 +7,15 @@ import CExamples
 struct Example: Sendable {
     /// The name of its folder.
     let name: String
+    /// The indices of its files among those of all examples. Every command lists the examples, so their texts stay unread.
+    private var indices: Range<UInt>
+
     /// By path in the cluster's directory; `cluster.yaml` is the first.
-    private(set) var files: [(path: String, contents: [UInt8])]
+    var files: [(path: String, contents: [UInt8])] {
+        indices.compactMap { example_file($0)?.pointee }.map { file in
+            (String(String(cString: file.path).dropFirst(name.count + 1)), Array(String(cString: file.text).utf8))
+        }
+    }
 
     /// What it is, in one line.
     var summary: String { comments.first ?? "" }
@@ -50,9 +57,9 @@ struct Example: Sendable {
         var examples: [Example] = []
         var index: UInt = 0
         while let file = example_file(index)?.pointee {
-            let parts = String(cString: file.path).split(separator: "/", maxSplits: 1).map(String.init)
-            if examples.last?.name != parts[0] { examples.append(Example(name: parts[0], files: [])) }
-            examples[examples.count - 1].files.append((parts[1], Array(String(cString: file.text).utf8)))
+            let name = String(String(cString: file.path).prefix { $0 != "/" })
+            let first = examples.last?.name == name ? examples.removeLast().indices.lowerBound : index
+            examples.append(Example(name: name, indices: first..<index + 1))
             index += 1
         }
         return examples

@@ -130,7 +130,7 @@ def test_a_failure_without_any_fault_is_named_with_request_answer_and_error(stor
     store.promises(settle="200ms")
     said = store.run("hunt", "--nodes", 1, "--allow-crashes", "--junit", "result.xml", code=WRONG_FILE).stderr
     assert "hunt.yaml:1: even without faults, no node acknowledges a write" in said
-    assert re.search(rf"request: PUT http://localhost:\d+/log/v\d+\n *node-1: {answer}\n *{error}", said), said
+    assert re.search(rf"request: PUT http://localhost:\d+/log/v\d+\n( *node-1: {answer}\n)+ *{error}", said), said
     assert store.junit()["hunt"][0] == "error"
     assert not (store.folder / "hunt").exists()
 

@@ -173,8 +173,8 @@ def test_up_fails_while_ready_nodes_keep_crashing_and_forgets_a_mended_error(sho
     shop.configure(roles={"a": {}, "b": {}}, worker={"command": "sh ../late.sh"}, health={"check": "none"})
     said = shop.say("up", code=1)
     assert "Error: no state" in said and "supervisor logs a" in said
-    shop.write("late.sh", "exec sleep 600")
-    shop.configure(mesh={"links": "none"})
+    # An edit of late.sh could reach a node through its next restart, and the update would then leave that node alone.
+    shop.configure(worker={"command": "exec sleep 600"}, mesh={"links": "none"})
     printed = shop.cluster.do("up", "--update")
     assert "no state" not in printed and printed.strip().splitlines()[-1].startswith("node-2"), "nothing follows the table"
 

@@ -34,10 +34,10 @@ extension UpChangeReport {
         let status = isAllApplied ? nil : try daemon.client.status()
         // A node that this `up` has left out gets its changes from the `up` that starts it.
         var pending = after
-        for node in status?.nodes ?? [] where node.state == .stopped && !node.isDone {
-            pending.nodes.removeAll { $0.name == node.name }
-            pending.settings.removeAll { $0.hasPrefix("roles.\(node.role ?? "").") }
-        }
+        let leftOut = status?.nodes.filter { $0.state == .stopped && !$0.isDone } ?? []
+        let namesLeftOut = Set(leftOut.map(\.name))
+        pending.nodes.removeAll { namesLeftOut.contains($0.name) }
+        for role in Set(leftOut.compactMap(\.role)) { pending.settings.removeAll { $0.hasPrefix("roles.\(role).") } }
         let unapplied = ChangeNotes(pending, up.console).unapplied(paused: status?.pausedNodes ?? [])
         standingNotes = changes.keptFiles(of: isUpdate ? nil : started) + unapplied
 

@@ -40,7 +40,7 @@ struct PortMention {
         index = max(0, distance - 1) / NamedPort.distance
         number = distance - index * NamedPort.distance
         let node = NodeName(number)
-        guard isMark || plan.nodeNames.contains(node) && index <= plan.worker(of: node).ports.count else {
+        guard isMark || plan.contains(node) && index <= plan.worker(of: node).ports.count else {
             return nil
         }
     }

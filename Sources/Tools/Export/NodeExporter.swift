@@ -383,7 +383,7 @@ struct NodeExporter {
             }
             // `{{port + 500}}` would be the port of a node far behind this one. Without such a node, it is one more port
             // of this node.
-            let namesNode = plan.nodeNames.contains(NodeName(port.number)) && (isShared || owner == nil && !port.isOwn)
+            let namesNode = plan.contains(NodeName(port.number)) && (isShared || owner == nil && !port.isOwn)
             let target = namesNode ? NodeName(port.number) : owner ?? own
             // In `host:4001@5001` both ports belong to the host.
             if loopback == nil, target != own, result.last != ":", result.last != "@" {

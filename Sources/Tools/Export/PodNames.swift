@@ -74,7 +74,8 @@ extension ClusterPlan {
             peer.isPublic && (peer.name.number > nodes || peer.isBesideMesh && !peer.isJob && !peer.canBeKnownPeer)
         }
         guard hasReplacedPeer else { return self }
-        let lists = Set(nodeNames.map { knownNodes(of: $0, existing: nodeNames) })
+        let names = nodeNames
+        let lists = Set(names.map { knownNodes(of: $0, existing: names) })
         guard lists.count > 1 else { return self }
         var plan = self
         plan.mesh.knownPeers = Set(lists.joined()).sorted()

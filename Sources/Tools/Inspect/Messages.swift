@@ -199,7 +199,8 @@ struct MessageFilter {
     }
 
     private func passes(_ message: NodeMessage) -> Bool {
-        let (from, to) = (NodeName(linkEnd: message.from), NodeName(linkEnd: message.to))
+        lazy var from = NodeName(linkEnd: message.from)
+        lazy var to = NodeName(linkEnd: message.to)
         if let ends, !ends.contains(where: { $0 == from || $0 == to }) { return false }
         if let type, (message.type ?? message.kind).lowercased() != type { return false }
         if let link, (from, to) != (link.first, link.second), (from, to) != (link.second, link.first) { return false }

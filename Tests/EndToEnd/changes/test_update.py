@@ -244,8 +244,8 @@ def test_a_new_base_port_moves_the_nodes_onto_each_others_ports(mesh, how):
         ({"hosts": "separate"}, 1, "down --keep && supervisor"),
         ({"worker": {"command": ["node-worker"]}}, 1, "down --keep && supervisor"),
         ({"nodes": "many"}, 4, "cluster.yaml:1:"),
-        ({"worker": {"command": ["no-such-program"]}}, 4, "no-such-program"),
-        ({"worker": {"command": ["../no-such-program"]}}, 4, "no-such-program"),
+        ({"worker": {"command": ["no-such-program"]}}, 4, "not in the PATH"),
+        ({"worker": {"command": ["../no-such-program"]}}, 4, "no-such-program, which does not exist"),
         ({"template": "nowhere"}, 4, "no such folder"),
     ],
 )

@@ -128,7 +128,26 @@ def test_all_means_the_running_nodes_and_an_exit_after_a_signal_needs_no_explana
     parts.say("up", "db")
     assert json.loads(parts.cluster.do("kill", "--signal", "TERM", "all", "--json"))["nodes"] == ["node-1"]
     eventually(lambda: parts.cluster.node(1)["last_exit"], "the server has exited")
-    assert not parts.cluster.node(1)["last_exit"].get("explanation")
+    assert "summary" not in parts.cluster.node(1)["last_exit"]
+
+
+def test_an_exit_is_explained_even_after_an_earlier_reload(parts):
+    command = "trap 'touch reloaded' HUP; mkfifo end; touch open; cat end & until wait; do :; done"
+    parts.configure(roles={"db": server("db", command=command, restart={"policy": "never"})})
+    parts.say("up")
+    parts.say("kill", "--signal", "HUP", "db")
+    eventually(parts.path("node-1/reloaded").exists, "the server has got the signal")
+    parts.path("node-1/end").write_text("")
+    eventually(lambda: parts.cluster.node(1)["last_exit"], "the server has exited")
+    assert "summary" in parts.cluster.node(1)["last_exit"]
+
+
+def test_a_signal_stops_at_the_first_script_that_traps_it(parts):
+    parts.write("wrapper.sh", "trap 'touch reloaded' HUP; sleep 600 & touch open; until wait; do :; done")
+    parts.configure(roles={"web": server("web", command="bash ../wrapper.sh; true")})
+    parts.say("up")
+    parts.say("kill", "--signal", "HUP", "web")
+    eventually(parts.path("node-1/reloaded").exists, "the script has got the signal")
 
 
 def test_restart_brings_up_what_a_role_needs_for_its_first_run(parts):

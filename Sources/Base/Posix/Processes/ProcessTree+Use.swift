@@ -1,3 +1,5 @@
+import Basics
+
 /// Finds out whether a program can make progress.
 extension ProcessTree {
     /// Returns whether no thread of these processes can go on: each is stopped by a signal, or waits for another.
@@ -28,10 +30,21 @@ extension ProcessTree {
     }
 
     /// Returns the process for which a chain of shells waits; the process itself if it is no such shell.
-    package static func mainProcess(under pid: Int32) -> Int32 {
+    package static func mainProcess(under pid: Int32) -> Int32 { awaitedChild(of: pid).map(mainProcess) ?? pid }
+
+    /// Returns the first process in a chain of shells that handles a signal, or else the last process of the chain.
+    ///
+    /// A shell that only waits for a server would die of a signal that it does not trap.
+    package static func receiver(of signal: Signal, under pid: Int32) throws(SystemCallError) -> Int32 {
+        if try ProcessStat.read(pid: pid)?.catches(signal) == true { return pid }
+        guard let child = awaitedChild(of: pid) else { return pid }
+        return try receiver(of: signal, under: child)
+    }
+
+    /// Returns the only child of a process that is waiting for it to exit.
+    private static func awaitedChild(of pid: Int32) -> Int32? {
         let children = members(under: pid).filter { (try? ProcessStat.read(pid: $0))?.parent == pid }
-        guard children.count == 1, ProcessActivity.of(pid: pid)?.isWaitingForChild == true else { return pid }
-        return mainProcess(under: children[0])
+        return children.count == 1 && ProcessActivity.of(pid: pid)?.isWaitingForChild == true ? children[0] : nil
     }
 
     /// Says what a program is doing, such as `it was stopped by a signal`; nil if it has exited.

@@ -180,6 +180,9 @@ extension ClusterPlan {
     /// The nodes that cluster.yaml asks for.
     package var nodeNames: [NodeName] { NodeName.upTo(nodes) }
 
+    /// Returns whether ``nodeNames`` contains a node, without building that list.
+    package func contains(_ name: NodeName) -> Bool { name.number >= 1 && name.number <= nodes }
+
     /// The most named ports of a node that follow from `base_port`.
     var derivedPortCount: Int { allRoles.map(\.worker.derivedPortCount).max() ?? 0 }
 

@@ -2,9 +2,11 @@ import JSON
 
 extension Decodable {
     /// Reads what `encoded` has written.
-    package init(decoding json: JSONValue) throws(DocumentError) {
+    ///
+    /// - Parameter name: what an error message calls the value.
+    package init(decoding json: JSONValue, name: String = "the message") throws(DocumentError) {
         do {
-            try self.init(from: JSONValueDecoder(value: json))
+            try self.init(from: JSONValueDecoder(value: json, name: name))
         } catch {
             throw error as? DocumentError ?? .senseless(path: "\(Self.self)", problem: "\(error)")
         }
@@ -17,7 +19,7 @@ extension Decodable {
 
 extension FieldReader {
     func decode<Value: Decodable>(_ name: String) throws(DocumentError) -> Value {
-        try Value(decoding: json(name) ?? .null)
+        try Value(decoding: json(name) ?? .null, name: name)
     }
 }
 
@@ -25,7 +27,7 @@ extension FieldReader {
 private struct JSONValueDecoder: Decoder {
     let value: JSONValue
     /// The member that has this value, for error messages.
-    var name = "the message"
+    let name: String
 
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }

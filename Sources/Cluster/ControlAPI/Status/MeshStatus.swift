@@ -97,8 +97,13 @@ extension MeshStatus: APIDocument {
 
 extension FieldFormat<[NodePair]> {
     /// An array such as `[["node-1", "node-2"]]`.
-    fileprivate static let nodePairs: Self = FieldFormat<[[NodeName]]>.nodeLists.converted(
-        read: { lists in lists.filter { $0.count == 2 }.map { NodePair($0[0], $0[1]) } },
-        write: { pairs in pairs.map { [$0.first, $0.second] } }
+    fileprivate static let nodePairs: Self = Self(
+        read: { reader, name throws(DocumentError) in
+            let lists = try FieldFormat<[[NodeName]]>.nodeLists.read(reader, name)
+            guard lists.allSatisfy({ $0.count == 2 }) else { throw reader.bad(name, "pairs of nodes") }
+            return lists.map { NodePair($0[0], $0[1]) }
+        },
+        write: { pairs in FieldFormat<[[NodeName]]>.nodeLists.write(pairs.map { [$0.first, $0.second] }) },
+        schema: FieldFormat<[[NodeName]]>.nodeLists.schema
     )
 }

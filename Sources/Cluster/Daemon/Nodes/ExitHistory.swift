@@ -21,8 +21,8 @@ struct ExitHistory {
     var refusal: Sentence?
     /// Whether the latest process has been sent the stop signal.
     var wasAskedToStop = false
-    /// Whether the user has sent it a signal with `kill --signal`.
-    var wasSignalled = false
+    /// Whether the user has asked the latest process to exit with `kill --signal`. A reload, such as HUP, does not count.
+    var wasSignalledToExit = false
     /// What the process was doing when it was killed for being silent, and the same for the one that has last exited.
     private(set) var hung: String?
     private(set) var lastHung: String?

@@ -176,7 +176,9 @@ package final class Node {
             throw APIError(.conflict, "cannot signal \(node: name): it is not running")
         }
         try withAPIError(.internalError, "cannot signal \(node: name)") { try spawner.signalMainProcess(signal) }
-        history.wasSignalled = true
+        if [.terminate, .interrupt, settings.lifecycle.stop.signal].contains(signal) {
+            history.wasSignalledToExit = true
+        }
         services.events.record(.nodeState, node: name, message: "\(node: name): got \(signal), as requested")
     }
 

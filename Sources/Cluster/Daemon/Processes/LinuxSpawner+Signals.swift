@@ -23,9 +23,7 @@ extension LinuxSpawner {
     func signalMainProcess(_ signal: Signal) throws(SystemCallError) {
         guard let main else { return }
         launcher.network.signalGuard(under: main.pid)?.prepare(for: signal, under: main.pid)
-        // A shell that only waits for the server would die of a signal that it does not trap, and end the server too.
-        let isHandled = try ProcessStat.read(pid: main.pid)?.catches(signal) ?? true
-        let receiver = isHandled ? main.pid : ProcessTree.mainProcess(under: main.pid)
+        let receiver = try ProcessTree.receiver(of: signal, under: main.pid)
         if receiver == main.pid { try main.send(signal) } else { try ProcessStat.read(pid: receiver)?.send(signal) }
     }
 

@@ -211,7 +211,8 @@ final class PolledBench {
         ]
         explain(&result, misses: misses)
         if lost > 0, !options.replacesNodes {
-            let lacking = cluster.labels.few(nodes.filter { node in misses.contains { $0.node == node.text } })
+            let incomplete = Set(misses.map(\.node))
+            let lacking = cluster.labels.few(nodes.filter { incomplete.contains($0.text) })
             result.failure = Failure(
                 .failed,
                 "\(ReadableText.count(lost, "value")) could not be read from \(lacking) "

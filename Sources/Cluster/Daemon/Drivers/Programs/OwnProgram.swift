@@ -80,7 +80,7 @@ final class OwnProgram {
         let before = exchange(&explanation, with: nil)?.advice
         // The log cannot explain an exit that a stop or a signal from outside has caused.
         guard state != .stopping, ![.unknown, .signal(.kill), .signal(.terminate)].contains(status) else { return }
-        if status.isSuccess, node.settings.isJob || node.history.wasSignalled { return }
+        if status.isSuccess, node.settings.isJob || node.history.wasSignalledToExit { return }
         // Without health checks a program is ready from its start.
         let isEarly = state == .starting || node.lifecycle.uptime(at: node.loop.now) ?? .zero < Self.timeToListen
         if status.isSuccess, isEarly, endBackgroundProcesses() {

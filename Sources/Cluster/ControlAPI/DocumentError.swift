@@ -9,7 +9,7 @@ package enum DocumentError: Error, Equatable, Sendable, CustomStringConvertible 
     /// A field has the right type but makes no sense.
     case senseless(path: String, problem: String)
     case badParameter(name: String, text: String, expected: String)
-    /// A word that should stand for nodes does not.
+    /// The name matches no node and no role.
     case unknownNode(String)
 
     package var description: String {

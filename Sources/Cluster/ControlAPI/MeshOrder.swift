@@ -2,7 +2,8 @@ import JSON
 
 /// A message with which the daemon keeps the built-in mesh whole while nodes come and go.
 ///
-/// Every node gets one as it starts, and the first use of `Codable` would add a tenth to the instructions of that start.
+/// This type is encoded by hand. Every node receives such a message at start-up, and the first use of `Codable` would add
+/// a tenth to the instructions of that start.
 package enum MeshOrder: Equatable, Sendable {
     /// A node of this cluster has this port of `localhost` now; see ``ClusterMark``.
     case member(port: Int)

@@ -41,7 +41,7 @@ package enum PoolAnswer: Codable, Equatable, Sendable {
     case refused(APIError)
 }
 
-/// A node does not know its label, so an error keeps the parts of its message, and the daemon puts the label in.
+/// Encodes the message in parts, so that the daemon can insert the node's label. The node itself does not know its label.
 extension APIError: Codable {
     package init(from decoder: any Decoder) throws {
         var values = try decoder.unkeyedContainer()

@@ -2,7 +2,7 @@ import Basics
 
 /// The identity of a node, which is written `node-3`. It is also the name of the node's folder.
 ///
-/// The ends of a message are text instead, because a peer may also be an address or a service.
+/// The sender and the receiver of a message are strings instead, because each may also be an address or a service.
 package struct NodeName: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The command of `run --client-faults`, which has links like a node.
     package static let client = NodeName(0)
@@ -15,19 +15,19 @@ package struct NodeName: Hashable, Comparable, Sendable, CustomStringConvertible
         self.number = number
     }
 
-    /// Reads `node-3`. Returns nil for any other text, and for a number outside 1 to 1000.
+    /// Parses `node-3`. Returns nil for any other text, and for a number outside 1 to 1000.
     package init?(text: some StringProtocol) {
         guard text.hasPrefix("node-") else { return nil }
         self.init(digits: text.dropFirst(5))
     }
 
-    /// Reads `node-3` or `3`, as users may type it.
+    /// Parses a node on the command line, where `3` is short for `node-3`.
     package init?(typed text: String) {
         guard let name = NodeName(text: text) ?? NodeName(digits: text) else { return nil }
         self = name
     }
 
-    /// Reads `node-3` or `client`, which is all that ``text`` can be.
+    /// Parses `node-3` or `client`. This is the inverse of ``text``.
     package init?(linkEnd text: String) {
         if text == Self.client.text { self = .client } else { self.init(text: text) }
     }
@@ -40,7 +40,7 @@ package struct NodeName: Hashable, Comparable, Sendable, CustomStringConvertible
         self.number = number
     }
 
-    /// Returns node-1 to node-`count`.
+    /// Returns the first `count` names, starting at `node-1`.
     package static func upTo(_ count: Int) -> [NodeName] { (0..<count).map { NodeName($0 + 1) } }
 
     package var text: String { self == .client ? "client" : "node-" + String(number) }

@@ -20,7 +20,7 @@ struct NodeAction: Sendable {
     let operation: Route.Operation
     var parameters: @Sendable (inout APIQuery) -> Void = { _ in }
     var body: [UInt8] = []
-    /// Whether `all` stands only for the nodes that have a process.
+    /// Whether the operand `all` skips the nodes that are not running.
     var needsProcess = false
     /// The past participle for reports, such as `stopped`.
     let participle: String

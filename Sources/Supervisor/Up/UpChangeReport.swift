@@ -32,7 +32,7 @@ extension UpChangeReport {
         // The advice differs for paused nodes. Even a new daemon may have taken some over.
         let isAllApplied = after.outOfDate.isEmpty && after.settings.isEmpty
         let status = isAllApplied ? nil : try daemon.client.status()
-        // A node that this `up` has left out gets its changes from the `up` that starts it.
+        // Do not report stopped nodes as out of date: they are updated when a later `up` starts them.
         var pending = after
         let leftOut = status?.nodes.filter { $0.state == .stopped && !$0.isDone } ?? []
         let namesLeftOut = Set(leftOut.map(\.name))

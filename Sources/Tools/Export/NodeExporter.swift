@@ -312,7 +312,7 @@ struct NodeExporter {
             let named = plan.nodeNames.last(where: { text.contains($0.text) }),
             !namesOfHosts.contains(named.text)
         {
-            let names = "\(named), which is now called \(plan.exportedName(of: named))"
+            let names = "\(named), but the export renames that node to \(plan.exportedName(of: named))"
             note("\(label) contains \(names); write a list of its role instead")
         }
         let whole = replacingPorts(in: text, of: node.name, keepsOwnHost: false)

@@ -7,7 +7,7 @@ import CExamples
 struct Example: Sendable {
     /// The name of its folder.
     let name: String
-    /// The indices of its files among those of all examples. Every command lists the examples, so their texts stay unread.
+    /// The positions of its files in the table of embedded files. The files are read on demand, to keep start-up fast.
     private var indices: Range<UInt>
 
     /// By path in the cluster's directory; `cluster.yaml` is the first.

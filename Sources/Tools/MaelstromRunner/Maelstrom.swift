@@ -16,7 +16,7 @@ import Posix
 // `maelstrom serve` shows what tests have saved.
 //
 //     ResultsServer  answers the browser
-//     SavedTest   reads the folder of one test, whichever release has written it
+//     SavedTest      reads the folder of one test, whichever release has written it
 //     ResultsPage    makes the HTML
 
 extension Verb {

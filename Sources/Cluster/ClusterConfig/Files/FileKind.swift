@@ -52,8 +52,8 @@ package enum FileKind: Sendable {
 
     /// Guesses whether a regular file is code rather than data.
     ///
-    /// - Parameter mode: leave it out if a wrong "yes" could delete data. On exFAT and on drives of Windows, every file is
-    ///   executable.
+    /// - Parameter mode: the file's permissions. An executable file counts as code. Omit `mode` if mistaking data for code
+    ///   could delete the data, because exFAT and Windows drives report every file as executable.
     package static func isCode(_ path: String, mode: UInt32 = 0) -> Bool {
         [.code, .compiled].contains(NameHint(path)) || mode & 0o111 != 0 && !path.hasSuffix(".json")
     }
@@ -61,8 +61,8 @@ package enum FileKind: Sendable {
     /// Returns whether a file is the user's even in a folder into which a program writes its data.
     package static func isCodeOrSettings(_ path: String) -> Bool { isCode(path) || NameHint(path) == .settings }
 
-    /// Returns whether a server might keep its data in a file of this name. That is true for any name, except for those
-    /// of programs, of settings, and of the files that most projects have.
+    /// Returns false for code, configuration and common project files such as README.md. Any other file could hold a
+    /// server's data.
     package static func couldBeData(_ path: String) -> Bool {
         if isCodeOrSettings(path) || NameHint(path) == .litter { return false }
         let name = NameHint.name(of: path).lowercased()

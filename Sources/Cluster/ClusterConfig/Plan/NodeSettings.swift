@@ -77,7 +77,7 @@ package struct NodeSettings: Equatable, Sendable {
     }
 
     package var name: NodeName
-    /// What an export calls the node instead, such as `web-1`.
+    /// The node's name in exported files, such as `web-1`; nil outside an export.
     package var exportedName: String?
     /// Nil in a cluster without `roles`.
     package var role: NodeRole?
@@ -177,7 +177,7 @@ extension ClusterPlan {
     /// The node numbers of this cluster: 1 to 1000, as long as there are ports.
     package var nodeNumbers: ClosedRange<Int> { NodeName.numbers(basePort: basePort, named: derivedPortCount) }
 
-    /// The nodes that cluster.yaml asks for.
+    /// The nodes that cluster.yaml declares. Nodes that were added with `add` are not included.
     package var nodeNames: [NodeName] { NodeName.upTo(nodes) }
 
     /// Returns whether ``nodeNames`` contains a node, without building that list.
@@ -189,7 +189,7 @@ extension ClusterPlan {
     /// The addresses of the nodes; nil if they share those of the machine.
     package var separateHosts: HostBlock? { hosts == .separate ? hostBlock : nil }
 
-    /// - Parameter name: has one of ``nodeNumbers``.
+    /// - Precondition: the node's number is in ``nodeNumbers``.
     package func node(_ name: NodeName) -> NodeSettings { node(name, as: role(of: name)) }
 
     /// - Parameters:
@@ -328,7 +328,7 @@ extension ClusterPlan {
     /// These are the configured known peers that exist. If that leaves none but the node itself, it would never find the
     /// others, so the two lowest other nodes are added.
     ///
-    /// - Parameter existing: all nodes except those that were made private with `add --private`.
+    /// - Parameter existing: the nodes to choose from. The caller leaves out nodes that were added with `add --private`.
     package func knownPeers(of name: NodeName, existing: some Sequence<NodeName>) -> [String] {
         knownNodes(of: name, existing: existing).map { node($0).address }
     }

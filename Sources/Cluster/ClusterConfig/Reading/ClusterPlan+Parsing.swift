@@ -335,7 +335,7 @@ extension ClusterPlan {
             let override = "overrides.\(name)"
             let effect = overrides[name]?.nat == nil ? "makes it private" : "puts it behind a NAT"
             file.problems.report(
-                "mesh.known_peers names \(name.number), but \(override) \(effect); expected a public node",
+                "mesh.known_peers lists node \(name.number), but \(override) \(effect); expected a public node",
                 at: list.position
             )
         }
@@ -393,7 +393,7 @@ extension ConfigSection {
         if (first...last).contains(port) {
             let name = NodeName((port - first) % NamedPort.distance + 1)
             problems.report(
-                "ui.port is \(port), the port of \(name); "
+                "ui.port \(port) conflicts with a port of \(name); "
                     + "expected a port outside \(first) to \(last), which are reserved for nodes",
                 at: position(of: "port")
             )
@@ -447,7 +447,7 @@ extension MeshPolicy {
             guard case .scalar(let scalar) = item.content, case .integer(let number) = scalar.resolved,
                 !seen.insert(number).inserted
             else { continue }
-            let message = "mesh.known_peers names \(number) twice; expected distinct numbers"
+            let message = "mesh.known_peers lists node \(number) twice; expected distinct numbers"
             section.problems.report(message, at: item.position)
         }
     }

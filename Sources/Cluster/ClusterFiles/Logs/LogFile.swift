@@ -109,7 +109,7 @@ package final class LogFile {
         return (lines + finish()).suffix(count)
     }
 
-    /// Returns the last lines of a log, for a caller that does not need to know whose it is.
+    /// Returns the text of the last lines of any log file, such as the daemon's.
     package static func lastLines(_ count: Int, at path: String) -> [String] {
         LogFile(of: .first, at: path).tail(lines: count).map(\.text)
     }

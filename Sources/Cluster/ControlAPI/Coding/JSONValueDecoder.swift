@@ -1,7 +1,7 @@
 import JSON
 
 extension Decodable {
-    /// Reads what `encoded` has written.
+    /// Decodes the JSON that `encoded` has produced.
     ///
     /// - Parameter name: what an error message calls the value.
     package init(decoding json: JSONValue, name: String = "the message") throws(DocumentError) {
@@ -23,10 +23,10 @@ extension FieldReader {
     }
 }
 
-/// Reads what ``JSONValueEncoder`` writes.
+/// The counterpart of ``JSONValueEncoder``.
 private struct JSONValueDecoder: Decoder {
     let value: JSONValue
-    /// The member that has this value, for error messages.
+    /// The name of the field that is being decoded, for error messages.
     let name: String
 
     var codingPath: [any CodingKey] { [] }
@@ -51,8 +51,9 @@ private struct JSONValueDecoder: Decoder {
         let object: JSONObject
         var codingPath: [any CodingKey] { [] }
 
-        /// The keys of a dictionary, or the one case of an enum. Only a dictionary accepts any text as a key.
+        /// A dictionary reads this property to list its keys. An enum reads it to find its case, which is in the field `type`.
         var allKeys: [Key] {
+            // The key type of a dictionary accepts any string, while an enum's accepts only the names of its cases.
             let isDictionary = Key(stringValue: "") != nil
             let names = isDictionary ? object.members.map(\.key) : [object[JSONValueEncoder.caseKey]?.string ?? ""]
             return names.compactMap(Key.init(stringValue:))
@@ -65,7 +66,7 @@ private struct JSONValueDecoder: Decoder {
             try Value(from: JSONValueDecoder(value: object[key.stringValue] ?? .null, name: key.stringValue))
         }
 
-        /// Returns the values of an enum's case.
+        /// Returns a container for the same object, because an enum's associated values are stored next to `type`.
         func nestedContainer<Nested>(keyedBy: Nested.Type, forKey: Key) -> KeyedDecodingContainer<Nested> {
             KeyedDecodingContainer(Members<Nested>(object: object))
         }

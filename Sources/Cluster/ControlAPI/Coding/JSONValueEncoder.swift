@@ -2,7 +2,8 @@
 // are the same build (see `Version.compatibility`), so these messages need none of the ranges, defaults and schemas
 // that `FieldCoder` gives to the documents of the API.
 //
-// The case of an enum becomes the member `type`, and its values follow in the same object:
+// An enum is encoded as one flat object. The field `type` holds the name of the case, and each associated value gets its
+// own field:
 //
 //     WireOrder.sync(request: 3)      {"type":"sync","request":3}
 
@@ -23,7 +24,7 @@ extension Encodable {
 
 /// Builds the JSON of one value. It supports what the compiler synthesises for structs and enums.
 final class JSONValueEncoder: Encoder {
-    /// The member that names the case of an enum.
+    /// The JSON field that holds the name of an enum case.
     static let caseKey = "type"
 
     fileprivate var scalar: JSONValue?
@@ -55,7 +56,7 @@ final class JSONValueEncoder: Encoder {
             encoder.members?.append(JSONObject.Member(key: key.stringValue, value: value.encoded))
         }
 
-        /// Begins the case of an enum.
+        /// Writes the name of an enum case to `type`, and returns a container for its associated values.
         func nestedContainer<Nested>(keyedBy keys: Nested.Type, forKey key: Key) -> KeyedEncodingContainer<Nested> {
             encoder.members = [JSONObject.Member(key: caseKey, value: .string(key.stringValue))]
             return encoder.container(keyedBy: keys)

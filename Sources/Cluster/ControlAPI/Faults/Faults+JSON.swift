@@ -49,7 +49,7 @@ extension Faults {
         guard impaired.count <= Self.maxLinks else { throw fields.bad("links", "\(Self.maxLinks) links at most") }
     }
 
-    /// Returns the pairs of different nodes. If both sides are the same single node, returns that pair, which is refused.
+    /// Returns every pair of two different nodes. A link from one node to itself is kept, so that the caller rejects it.
     private static func pairs(_ ones: [NodeName], _ others: [NodeName]) -> [(NodeName, NodeName)] {
         let all = ones.flatMap { first in others.map { (first, $0) } }
         return all.count == 1 ? all : all.filter { $0 != $1 }

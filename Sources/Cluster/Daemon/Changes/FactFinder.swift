@@ -20,7 +20,7 @@ struct FactFinder {
     /// - Throws: if cluster.yaml or a template has an error, or if the daemon cannot apply it.
     func gather(for request: ChangeRequest) throws(APIError) -> (ClusterFacts, LoadedConfiguration) {
         var facts = ClusterFacts(applied.current.plan, applied: applied.current.plan)
-        // A script may send a request for each node, so looking at all nodes each time would take their number squared.
+        // A script may send one request per node. Describing all nodes for each request would take quadratic time.
         let isLocal = request.named.count == 1 && !request.needsClusterFile
         let plan = facts.cluster
         facts.nodes = nodes.all.filter { !isLocal || request.covers($0.wanted, in: plan) }.map(describe)

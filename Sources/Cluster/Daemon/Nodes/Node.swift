@@ -48,7 +48,8 @@ package final class Node {
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
-    /// For how long after its exit a restarted database delays the stop of an app. A database with a mistake may never get ready.
+    /// How long an app's stop waits for a restarting database, counted from the database's exit. A misconfigured database
+    /// may never become ready.
     private static let returnTimeout: Duration = .seconds(10)
 
     let services: Services

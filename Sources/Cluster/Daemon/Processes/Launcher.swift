@@ -65,8 +65,8 @@ final class Launcher {
         }
         throw .permanent(
             "\(node.folderPath) is not the folder that the supervisor made: the file \(FolderIdentity.fileName) in it "
-                + "is missing or belongs to another node. Put the original folder back, "
-                + "or remove the node from the cluster with: supervisor remove \(node.name.number) --keep"
+                + "is missing or belongs to another node. Put the original folder back. "
+                + "To remove the node instead and keep this folder, type: supervisor remove \(node.name.number) --keep"
         )
     }
 

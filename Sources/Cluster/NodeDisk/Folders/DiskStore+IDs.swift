@@ -26,7 +26,7 @@ extension DiskStore: IDStore {
         for (index, node) in pending.enumerated() {
             guard try onDisk(node, folders.isOurs(node.name, node.folder)) else {
                 let advice =
-                    "put it back, or remove the node from the cluster with: "
+                    "put the folder back. To remove the node instead, type: "
                     + "supervisor remove \(node.name.number) --keep"
                 throw APIError(
                     .conflict,

@@ -70,7 +70,7 @@ extension ChangeRequest {
         isInHunt: Bool = false
     ) {
         self.init(changes: updating ? .all : .none)
-        // Only the restart of servers that have run before can do without their earlier roles.
+        // Dependencies start too, unless the request only restarts servers that have run before.
         let needsEarlierRoles = action == .start || !haveAllRun || nodes.contains(where: \.isJob)
         // In a hunt, only the story says which nodes run.
         scope = needsEarlierRoles && !isInHunt ? Self.scope(of: nodes) : .part(nodes: Set(nodes.map(\.name)))

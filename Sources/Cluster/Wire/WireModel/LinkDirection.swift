@@ -11,7 +11,7 @@ package final class LinkDirection {
 
     package let from: NodeName
     package let to: NodeName
-    /// The two ends, as the report of a message names them.
+    /// The names of the sender and the receiver in reported messages.
     let texts: (from: String, to: String)
     /// The bytes that ``from`` has sent, and those that were delivered to ``to``.
     package var bytes = ByteCounts()
@@ -36,7 +36,8 @@ package final class LinkDirection {
         texts = (from.text, to.text)
     }
 
-    /// Creates the way of a datagram that a node's gateway has dropped. One end may be the address of another program.
+    /// Creates a direction that is used only to report a datagram that a node's NAT gateway has dropped. The sender or the
+    /// receiver may be an address outside the cluster.
     package init(atGatewayOf node: NodeName, from sender: String, to receiver: String) {
         from = node
         to = node

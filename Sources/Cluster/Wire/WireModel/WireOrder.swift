@@ -26,7 +26,8 @@ package enum WireOrder: Codable, Equatable, Sendable {
     case forgetPipes
     /// Replace the current faults, and report ``WireReport/met(revision:_:)`` if they affected any traffic.
     case faults(Faults)
-    /// Hold a message, and report ``WireReport/sprung(trap:from:to:messageType:summary:)``. A trap ends with the daemon that has set it.
+    /// Hold back the next matching message, and report ``WireReport/sprung(trap:from:to:messageType:summary:)``. The wire
+    /// process drops all traps when the daemon exits.
     case trap(Trap)
     /// Let the trap's message go on, or stop waiting for one.
     case release(trap: Int)

@@ -295,7 +295,7 @@ package final class WireProcess: EventSource {
 
     private func takePipes(_ order: PipeOrder, _ descriptors: inout ReceivedDescriptors) throws(SystemCallError) {
         guard let input = descriptors.take(), let output = descriptors.take() else {
-            return Self.log("cannot carry the messages of \(order.node): too many open files; raise `ulimit -n`")
+            return Self.log("cannot forward the messages of \(order.node): too many open files; raise `ulimit -n`")
         }
         guard let plan = MaelstromPlan(order.plan) else {
             return Self.log("cannot understand the daemon's `maelstrom`")

@@ -131,7 +131,7 @@ struct BroadcastReport {
 
     private func lines(_ style: Style) -> [String] {
         let rate = load.rate.map { "\(Self.grouped($0)) per second" } ?? "as many as possible"
-        let from = sources.count == 1 ? sources[0].text : "\(sources.count) nodes in turn"
+        let from = sources.count == 1 ? sources[0].text : "\(sources.count) nodes (round-robin)"
         let to = ReadableText.count(watched.count, "node")
         let time = shortenedTime?.brief ?? "\(load.seconds) s"
         let head = "transactions sent: \(rate) for \(time), \(load.size) bytes each, from \(from), to \(to)"

@@ -199,7 +199,7 @@ final class PolledBench {
         )
         result.resolution = LatencyQuantiles(ledger.resolutions)
         let origins = Set(values.map(\.origin)).sorted()
-        let from = origins.count == 1 ? origins[0].text : "\(origins.count) nodes in turn"
+        let from = origins.count == 1 ? origins[0].text : "\(origins.count) nodes (round-robin)"
         result.head = [
             "\(ReadableText.count(values.count, "value")) in \(options.seconds) s, \(valueBytes) bytes each, "
                 + "from \(from), to \(ReadableText.count(nodes.count, "node"))"

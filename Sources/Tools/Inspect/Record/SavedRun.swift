@@ -45,7 +45,7 @@ package struct SavedRun {
     /// Messages that were only counted, or gone before they could be read.
     private var missed = 0
     private(set) var notes: [Sentence] = []
-    /// Returns what the status and the logs call a node. Maelstrom's tests use their own ids.
+    /// Returns a node's name in the saved status and logs. A Maelstrom test uses ids such as `n1`.
     package var naming: (NodeName) -> String = { $0.text }
 
     package init(since start: Timestamp? = nil, isSimulated: Bool = false) {

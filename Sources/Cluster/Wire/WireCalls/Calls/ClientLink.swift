@@ -1,6 +1,6 @@
 import Posix
 
-// With `run --client-faults`, the command is a member of the network, with the number `NodeName.client`.
+// With `run --client-faults`, the command joins the network like a node, under the name `NodeName.client`.
 //
 //     ClientLink          is part of TestCalls, and hands the command's socket to the daemon at each dial and datagram
 //     ClientLinkRequest   travels with the socket

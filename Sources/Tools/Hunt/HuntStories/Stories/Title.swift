@@ -74,6 +74,7 @@ package enum Title: Hashable, Sendable {
 }
 
 extension NodeName {
-    /// Stands for a title that no node has. It is never a member, so a fault at it is skipped.
+    /// The result for a title that matches no node, such as `follower-3` in a cluster of three. The hunt skips a fault that
+    /// targets this value.
     package static let nobody = NodeName(0)
 }

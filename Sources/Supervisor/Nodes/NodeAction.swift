@@ -32,6 +32,7 @@ struct NodeAction: Sendable {
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
         var names = try names(of: selection, client, invocation)
+        if needsProcess, names.isEmpty { throw Failure(.failed, "no node is running") }
         if operation == .rebind, case .all = selection {
             // If no node has a NAT, the daemon's refusal for the first one says what to write.
             let behindNAT = try client.status().nodes.filter { $0.nat != nil && !$0.isJob }.map(\.name)

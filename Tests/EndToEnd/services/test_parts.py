@@ -109,6 +109,8 @@ def test_a_signal_reaches_only_the_main_process_and_is_no_fault(parts):
         parts.say("kill", "web", "--signal", *words, code=2)
     parts.say("stop", "web")
     parts.say("kill", "--signal", "HUP", "web", code=1)
+    parts.say("stop", "all")
+    parts.say("kill", "--signal", "HUP", "all", code=1)
 
 
 @pytest.mark.parametrize("command", ["COLOUR=red sh ../server.sh", "cd . && sh ../server.sh; true", "sh ../wrapper.sh"])

@@ -144,6 +144,13 @@ def test_an_exit_is_explained_even_after_an_earlier_reload(parts):
     assert "summary" in parts.cluster.node(1)["last_exit"]
 
 
+def test_stopped_built_in_nodes_do_not_make_wait_fail(parts):
+    parts.configure(roles=parts.settings["roles"] | {"peer": {"command": ["node-worker"], "nodes": 2}})
+    parts.say("up", "web")
+    parts.say("wait")
+    assert states(parts) == ["ready"] * 3 + ["stopped"] * 3
+
+
 def test_a_signal_stops_at_the_first_script_that_traps_it(parts):
     parts.write("wrapper.sh", "trap 'touch reloaded' HUP; sleep 600 & touch open; until wait; do :; done")
     parts.configure(roles={"web": server("web", command="bash ../wrapper.sh; true")})

@@ -359,8 +359,11 @@ package struct Mesh {
         let crashLoops = loops.current
         let areMembersStable = crashLoops.keys.allSatisfy(isClient)
         let isConverged = isAtRest ? !formation.hasDifferentPools : formation.isConverged
+        // After `up db`, the built-in nodes may all be stopped, and clients need no links with each other.
+        let hasOnlyClients = clients.readyCount > 0 && meantToRun.allSatisfy(isClient)
+        let hasAllLinks = isAtRest || hasOnlyClients || formation.isFormed && !isSplit
         var mesh = MeshStatus(
-            isFormed: (isAtRest || formation.isFormed && !isSplit) && areMembersStable && !clients.isUndecided,
+            isFormed: hasAllLinks && areMembersStable && !clients.isUndecided,
             isConverged: isConverged.map { $0 && !isSplit && areMembersStable && !hasHandovers },
             links: isLinkless ? 0 : formation.links,
             linksExpected: isLinkless ? 0 : linksExpected,

@@ -217,7 +217,8 @@ package struct StatusTable {
             let ready = style(.caution, "\(progress.ready) of \(progress.nodes) nodes ready")
             return ("\(ready), \(progress.linksText)", false)
         }
-        if progress.ready == 1 { return (style(.good, progress.readyText), false) }
+        let hasOnlyClients = status.mesh.isFormed && status.mesh.clients > 0 && progress.readyMembers == 0
+        if progress.ready == 1 || hasOnlyClients { return (style(.good, progress.readyText), false) }
         let isUnknown =
             status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
         let pools = status.hasPools && isUnknown ? ", pools unknown" : ""

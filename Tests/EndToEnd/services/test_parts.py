@@ -151,6 +151,16 @@ def test_stopped_built_in_nodes_do_not_make_wait_fail(parts):
     assert states(parts) == ["ready"] * 3 + ["stopped"] * 3
 
 
+def test_wait_passes_after_up_has_run_only_a_job(parts):
+    parts.configure(roles=parts.settings["roles"] | {"check": {"job": "always", "command": "touch ../checked"}})
+    parts.say("up", "check")
+    parts.say("wait")
+    assert parts.path("checked").exists()
+    parts.say("start", "db")
+    parts.say("stop", "db")
+    parts.say("wait", "--timeout", "100ms", code=5)
+
+
 def test_a_signal_stops_at_the_first_script_that_traps_it(parts):
     parts.write("wrapper.sh", "trap 'touch reloaded' HUP; sleep 600 & touch open; until wait; do :; done")
     parts.configure(roles={"web": server("web", command="bash ../wrapper.sh; true")})

@@ -72,6 +72,8 @@ package struct Mesh {
     package private(set) var lastPools = LastPools()
     private var reaches: [NodeName: NodeReach] = [:]
     private var hasHadJob = false
+    /// Whether any node but a job has been started. `up` with the name of a job may leave all others stopped.
+    private var hasStartedServer = false
     private var meantToRun: Set<NodeName> = []
     /// How many expected links the faults cut. The count visits every pair of nodes, so it is kept until a change.
     private var linksCut: Int?
@@ -180,6 +182,7 @@ package struct Mesh {
 
     package mutating func update(_ name: NodeName, state: NodeState) {
         if state.isMeantToRun { meantToRun.insert(name) } else { meantToRun.remove(name) }
+        if state.isMeantToRun, reaches[name] != nil { hasStartedServer = true }
         if [.stopping, .stopped, .failed].contains(state) { loops.forget(name) }
         if state != .ready, reaches[name] != nil, !isClient(name) { isDisturbed = true }
         setReadiness(of: name, to: state == .ready)
@@ -353,9 +356,9 @@ package struct Mesh {
         let isLinkless =
             expected == .none || makesNoLinks || idle != nil && formation.readyCount > 1 && linksExpected == 0
         let isSplit = idle != nil && splits.missingLinks > 0
+        let hasOnlyJobs = hasHadJob && (reaches.isEmpty || !hasStartedServer && meantToRun.isEmpty)
         // Programs without links have nothing left to wait for, unless their pools are known to differ.
-        let isAtRest =
-            formation.readyCount == 1 || isLinkless && formation.readyCount > 0 || hasHadJob && reaches.isEmpty
+        let isAtRest = formation.readyCount == 1 || isLinkless && formation.readyCount > 0 || hasOnlyJobs
         let crashLoops = loops.current
         let areMembersStable = crashLoops.keys.allSatisfy(isClient)
         let isConverged = isAtRest ? !formation.hasDifferentPools : formation.isConverged

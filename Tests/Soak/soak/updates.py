@@ -20,8 +20,9 @@ VERSIONS = {
     2: {"app.py": "two", "lib/words.py": "two", "lib/new.txt": "two", "thing/inner": "a folder"},
     3: {"app.py": "three", "old.py": "one", "lib/words.py": "one", "thing": "a file again"},
 }
-#: The node notes which version of its files it was started with.
-COMMAND = 'echo "$LEVEL" $(cat app.py lib/words.py) > started.new; mv started.new started; exec sleep 600'
+#: The node notes which version of its files it was started with. It writes the note outside its folder first, because the
+#: folder may be compared at that moment.
+COMMAND = 'echo "$LEVEL" $(cat app.py lib/words.py) > "../$NODE_ID.new"; mv "../$NODE_ID.new" started; exec sleep 600'
 NODES = (1, 2)
 NOT_FROM_THE_PROJECT = {".env", ".supervisor-id", ".supervisor-files", "node.log", "started", "rows"}
 

@@ -23,9 +23,19 @@ package struct Timestamp: Hashable, Comparable, Sendable {
     }
 
     /// Returns the current time.
-    package static func now() -> Timestamp {
+    package static func now() -> Timestamp { read(CLOCK_REALTIME) }
+
+    /// Waits until a file that is written gets a time no earlier than that of this call. The kernel takes the times of
+    /// files from a coarse clock, which lags by a few milliseconds.
+    package static func waitForClockOfFiles() {
+        let start = now()
+        // The user may set the clock back meanwhile.
+        while read(CLOCK_REALTIME_COARSE) < start, start <= now() { usleep(500) }
+    }
+
+    private static func read(_ clock: clockid_t) -> Timestamp {
         var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
+        clock_gettime(clock, &time)
         return Timestamp(milliseconds: Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000)
     }
 

@@ -90,6 +90,8 @@ package struct Build {
         let directory = try reporting(File.open(layout.directory, .folder))
         try lock(directory, console, until: deadline ?? .distantFuture, interruption)
         console.note("building: \(text)")
+        // Callers recognise the build's output by its times.
+        Timestamp.waitForClockOfFiles()
         let end = MonotonicClock.now() + timeout
         let process = try spawn(in: layout)
         let status = try wait(for: process, until: min(end, deadline ?? end), console, interruption)

@@ -4,6 +4,17 @@ import TestSupport
 import Testing
 
 @Suite struct TimestampTests {
+    @Test func aFileIsNotOlderThanTheWaitForItsClock() throws {
+        try withTemporaryFolder { folder in
+            for number in 1...10 {
+                let start = Timestamp.now()
+                Timestamp.waitForClockOfFiles()
+                try File.create("\(folder)/\(number)", with: [])
+                #expect(try FileInfo(at: "\(folder)/\(number)").modifiedMilliseconds >= start.milliseconds)
+            }
+        }
+    }
+
     @Test(arguments: [
         (0, "1970-01-01T00:00:00.000Z"), (-1, "1969-12-31T23:59:59.999Z"),
         (951_782_400_000, "2000-02-29T00:00:00.000Z"), (1_795_249_980_123, "2026-11-21T08:33:00.123Z"),

@@ -152,7 +152,7 @@ final class TestNetwork {
         let calls = try Self.newCalls(at: name)
         try CurrentProcess.detach(keeping: calls.rawValue) {
             // This process has no output. After an error its socket closes, and the test's calls fail.
-            try? CurrentProcess.rename("test-calls")
+            try? CurrentProcess.rename(TestCalls.processName)
             guard (try? OutsideStarter(at: name).fork()) != nil else { return }
             try? calls.serve()
         }

@@ -133,6 +133,19 @@ def test_a_signal_ends_a_verb_below_the_filter(redirecting, name):
     assert redirecting.run(script)[0] == f"{128 + signal.Signals['SIG' + name]}\n"
 
 
+def test_a_socket_belongs_to_the_test_while_the_supervisor_holds_a_duplicate(redirecting):
+    # The process that answers the fixture's calls is younger than pytest, and has each socket for a moment.
+    tests = """
+import socket
+from client import ask
+
+def test_answers(cluster):
+    for _ in range(500):
+        ask(cluster.node(1).port, b"leader", socket.SOCK_DGRAM)
+"""
+    assert "1 passed" in run_pytest(redirecting, tests)
+
+
 @pytest.mark.parametrize("wrapper", [[], ["supervisor", "run", "--"]], ids=["plain", "below run"])
 @pytest.mark.guards_data
 def test_the_fixture_leads_python_and_its_children_to_their_copy(redirecting, cluster, wrapper):

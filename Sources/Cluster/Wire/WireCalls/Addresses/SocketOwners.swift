@@ -42,7 +42,9 @@ struct SocketOwners {
     private mutating func look(for inode: UInt64) -> (pid: Int32?, owner: Owner) {
         if let found = known[inode] { return found }
         // The youngest holder counts: whoever answers a program's call has a duplicate of its socket for a moment.
-        let processes = ((try? ProcessStat.all()) ?? []).sorted(on: { ($0.startTicks, $0.pid) }, by: >)
+        // Only the process that answers the calls of pytest is younger than its program.
+        let processes = ((try? ProcessStat.all()) ?? []).filter { $0.command != TestCalls.processName }
+            .sorted(on: { ($0.startTicks, $0.pid) }, by: >)
         let holder = PortHolder.find(inode: inode, among: processes)
         let owner: Owner = holder.flatMap { self.owner(ofProcess: $0.pid) } ?? .program(name: holder?.command)
         if known.count == Self.maxKnown { known = [:] }

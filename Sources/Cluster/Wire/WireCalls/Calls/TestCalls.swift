@@ -19,6 +19,8 @@ package final class TestCalls {
     package static var kinds: [InterceptedCall.Kind] { newGuard().kinds }
     /// The first byte of a packet with a remark that matters only if the test fails.
     package static let doubtMark: UInt8 = 1
+    /// The name of a process that does nothing but answer the calls of a test.
+    package static let processName = "test-calls"
 
     private final class Client {
         let service: LocalService

@@ -120,7 +120,9 @@ def test_every_connect_of_a_test_connects(server, count):
 
 def test_a_failed_test_is_told_that_it_had_no_guard(server):
     cluster = server(config="signal_guard: off\n")
-    failed = cluster.run("run", "--", sys.executable, "-c", CONNECTS, 1_000_000)
+    # An interrupted call shows only when a later one arrives. On a busy machine, the timer could interrupt all later calls.
+    ends_quietly = "import atexit, signal; atexit.register(signal.pthread_sigmask, signal.SIG_BLOCK, [signal.SIGALRM])"
+    failed = cluster.run("run", "--", sys.executable, "-c", ends_quietly + CONNECTS, 1_000_000)
     assert failed.returncode != 0 and "failed with EINTR" in failed.stderr and "`signal_guard: off`" in failed.stderr
     assert "EINTR" not in cluster.run("run", "--", sys.executable, "-c", CONNECTS, 0).stderr
 

@@ -345,8 +345,8 @@ extension ClusterPlan {
 extension MeshPolicy {
     private static let substitutePeers = 2
 
-    package func knownNodes(of name: NodeName, reachable: [NodeName]) -> [NodeName] {
-        var known = knownPeers.filter(reachable.contains)
+    package func knownNodes(of name: NodeName, reachable: some Sequence<NodeName>) -> [NodeName] {
+        var known = knownPeers.filter { reachable.contains($0) }
         if known.allSatisfy({ $0 == name }) {
             known += Set(reachable).subtracting([name]).sorted().prefix(Self.substitutePeers)
         }

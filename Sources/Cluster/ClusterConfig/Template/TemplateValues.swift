@@ -299,7 +299,8 @@ extension NodeSettings {
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
     package func values(among nodes: [NodeSettings]) -> TemplateValues {
-        let reachable = nodes.indices.compactMap { nodes[$0].canBeKnownPeer ? nodes[$0].name : nil }
+        // This runs for each node, and the known peers are usually the first nodes. So the others are not looked at.
+        let reachable = nodes.lazy.filter(\.canBeKnownPeer).map(\.name)
         return TemplateValues(node: self, nodes: nodes, known: mesh.knownNodes(of: name, reachable: reachable))
     }
 }

@@ -65,6 +65,7 @@ struct ComposeManifest {
             #   docker compose up --detach
             # That command would restart all changed nodes at once. After a change, start the new nodes, then renew the others in turn:
             \(renewalCommands.map { "#   " + $0 }.indented(0))
+            \(Deployment.commentOnRunning(deployment.nodes) { "docker compose run --rm --no-deps \($0.name)" }.indented(0))
             \(deployment.nodes.allSatisfy(\.runsUsersCode) ? "" : Self.hardening)
             services:
               \(deployment.nodes.flatMap(service).indented(2))
@@ -79,7 +80,7 @@ struct ComposeManifest {
     /// `--wait` takes the exit of a job for a failure, so the jobs get a command of their own.
     private var renewalCommands: [String] {
         let up = "docker compose up --detach --wait"
-        let jobs = deployment.nodes.filter(\.isJob).sorted(on: \.settings.prerequisites.count)
+        let jobs = deployment.nodes.filter { $0.isJob && !$0.isSwitchedOff }.sorted(on: \.settings.prerequisites.count)
             .map { "docker compose run --rm --no-deps \($0.name)" }
         let servers = deployment.nodes.filter { !$0.isJob }.map(\.name).joined(separator: " ")
         if servers.isEmpty { return jobs }
@@ -124,10 +125,11 @@ struct ComposeManifest {
         let (worker, stop) = (node.settings.worker, node.lifecycle.stop)
         var variables = node.sortedVariables
         var lines = ["image: \(text(images.image(of: node)))"]
+        if node.isSwitchedOff { lines.append("profiles: [once]") }
         if !node.runsUsersCode {
             lines.append("<<: *built-in")
         } else {
-            lines.append("entrypoint: \(texts(entrypoint(of: node), of: node))")
+            lines.append("entrypoint: \(texts(node.containerCommand, of: node))")
             if let path = node.containerDirectory {
                 lines.append("working_dir: \(path == "/data" ? path : text(path))")
             }
@@ -144,14 +146,6 @@ struct ComposeManifest {
             "restart: \(Self.restart(node.settings))", "stop_signal: \(node.hasShell ? .terminate : stop.signal)",
             "stop_grace_period: \(stop.timeout.roundedUpToSeconds)s", "environment:",
         ] + variables.map { "  \($0.name.yamlScalar): \(text($0.value, of: node))" }
-    }
-
-    /// Compose runs a finished job again at each `up`, so a job with `job: once` has to remember its success itself.
-    private func entrypoint(of node: ExportedNode) -> [String] {
-        guard node.settings.job == .once else { return node.containerCommand }
-        let file = "/data/\(ExportedNode.doneFile)"
-        let script = #"[ -e \#(file) ] || { "$@" && : > \#(file); }"#
-        return node.containerCommand(running: ["sh", "-c", script, "sh"] + node.command)
     }
 
     private func names(of node: ExportedNode) -> [String] {

@@ -58,9 +58,16 @@ struct Deployment {
     /// The files of `env_file`, each once.
     var variableFiles: [VariableFile] { nodes.flatMap(\.variableFiles).distinct }
 
-    /// Returns the nodes that start before a node.
+    /// Returns a comment with the command that runs each node that is switched off; no lines if there is no such node.
+    static func commentOnRunning(_ nodes: [ExportedNode], by command: (ExportedNode) -> String) -> [String] {
+        nodes.filter(\.isSwitchedOff).map(command)
+            .commented("A job with `job: once` never starts by itself. When the roles before it are ready, run it:")
+    }
+
+    /// Returns the nodes that start before a node. No node waits for one that is switched off.
     func prerequisites(of node: ExportedNode) -> [ExportedNode] {
-        node.settings.prerequisites.isEmpty ? [] : nodes.filter { node.settings.comesAfter($0.settings) }
+        if node.settings.prerequisites.isEmpty { return [] }
+        return nodes.filter { !$0.isSwitchedOff && node.settings.comesAfter($0.settings) }
     }
 }
 
@@ -114,6 +121,9 @@ struct ExportedNode: Equatable, Sendable {
     var runsUsersCode: Bool { settings.runsUsersCode }
     var isPublic: Bool { settings.isPublic }
     var isJob: Bool { settings.isJob }
+    /// Whether only a command of the user starts the node. A job with `job: once` may overwrite data, and no engine can
+    /// tell whether the database already has some.
+    var isSwitchedOff: Bool { settings.job == .once }
     var lifecycle: LifecyclePolicy { settings.lifecycle }
 
     /// The number at the end of its name.
@@ -156,9 +166,6 @@ struct ExportedNode: Equatable, Sendable {
         return ["grep", "-Eqs", ":\(port) [0:]+ 0[7A]"] + ["tcp", "tcp6", "udp", "udp6"].map { "/proc/net/\($0)" }
     }
 
-    /// The file in its own folder by which a job with `job: once` knows that it has succeeded.
-    static let doneFile = ".supervisor-done"
-
     /// Where an image has the built-in node.
     static let builtInPath = "/node-worker"
 
@@ -169,12 +176,10 @@ struct ExportedNode: Equatable, Sendable {
     }
 
     /// The command of the node's container.
-    var containerCommand: [String] { containerCommand(running: isBuiltIn ? [Self.builtInPath, "/data"] : command) }
-
-    /// Returns the command of a container that runs the node's program through another command.
-    func containerCommand(running command: [String]) -> [String] {
+    var containerCommand: [String] {
+        let program = isBuiltIn ? [Self.builtInPath, "/data"] : command
         let first =
-            hasShell ? FirstProcess.command(running: command, stoppedBy: lifecycle.stop.signal, isJob: isJob) : command
+            hasShell ? FirstProcess.command(running: program, stoppedBy: lifecycle.stop.signal, isJob: isJob) : program
         return folderScript?.command(running: first) ?? first
     }
 

@@ -77,7 +77,7 @@ enum ExportTopic: String, CaseIterable {
         case (.restartLimit, _) where node.isJob:
             fate(.noted("a job's retries end after `count`, however long they take"), if: node.retriesOfJob > 0)
         case (.after, .kubernetes) where node.isJob:
-            fate(.noted(KubernetesJob.noteOnOrder), if: !node.prerequisites.isEmpty)
+            fate(.noted(KubernetesJob.noteOnOrder), if: !node.prerequisites.isEmpty && node.job != .once)
 
         case (.after, .kubernetes): fate(lacking, if: !node.prerequisites.isEmpty)
         case (.after, .compose): .exported
@@ -152,28 +152,22 @@ enum ExportTopic: String, CaseIterable {
     }
 
     private static func fate(ofJob kind: JobKind, on engine: Engine) -> Fate {
-        let onKubernetes = "later roles do not wait for a Job, and its /data is not kept"
-        let onOldData =
-            "\(engine.name) cannot tell whether the database has data, so the job also runs in a new deployment with a restored "
-            + "store, and when you add the job to an existing deployment"
-        return switch (kind, engine) {
+        switch (kind, engine) {
         case (.always, .kubernetes):
             .noted(
-                "\(onKubernetes). Even with `always`, the job runs again only if you delete the Job and apply it again"
+                "later roles do not wait for a Job, and its /data is not kept. "
+                    + "Even with `always`, the job runs again only if you delete the Job and apply it again"
             )
         case (.always, .compose): .exported
         case (.always, .systemd):
             .noted(
                 "with `always`, systemd runs the job at each boot, but not when you restart a role that comes after it"
             )
-        case (.once, .kubernetes):
-            .noted("\(onKubernetes). With `once`, the job runs whenever its Job is created. \(onOldData)")
-        case (.once, .compose):
+        case (.once, _):
             .noted(
-                "with `once`, the job records its success in its own volume, and its image needs sh for that. \(onOldData)"
+                "with `once`, the job is switched off, and later roles start without it. "
+                    + "The comment \(engine == .systemd ? "in the target" : "at the top") has the command that runs it"
             )
-        case (.once, .systemd):
-            .noted("with `once`, the job records its success in a file in its own folder. \(onOldData)")
         }
     }
 

@@ -15,7 +15,37 @@ struct KubernetesJob {
     let metadata: String
 
     var text: String {
+        if node.isSwitchedOff { return suspendedCronJob }
         let minRetries = node.settings.prerequisites.isEmpty ? 0 : Self.retriesInPlaceOfOrder
+        return """
+            # \(node.name), which runs to its end
+            apiVersion: batch/v1
+            kind: Job
+            \(metadata)
+            spec:
+              \(spec(retries: max(node.settings.retriesOfJob, minRetries)).indented(2))
+
+            """
+    }
+
+    /// A suspended Job would not do: the next `kubectl apply` would interrupt it, and could not change it.
+    private var suspendedCronJob: String {
+        """
+        # \(node.name), which runs only when you create a Job from it
+        apiVersion: batch/v1
+        kind: CronJob
+        \(metadata)
+        spec:
+          suspend: true
+          schedule: "0 0 31 2 *"  # a day that never comes
+          jobTemplate:
+            spec:
+              \(spec(retries: node.settings.retriesOfJob).indented(6))
+
+        """
+    }
+
+    private func spec(retries: Int) -> [String] {
         // A StatefulSet would add this label and these names itself.
         let template = pods.lines(
             label: "apps.kubernetes.io/pod-index: \"\(node.ordinal)\"",
@@ -24,15 +54,6 @@ struct KubernetesJob {
                 "volumes: [{name: data, emptyDir: {}}]",
             ]
         )
-        return """
-            # \(node.name), which runs to its end
-            apiVersion: batch/v1
-            kind: Job
-            \(metadata)
-            spec:
-              backoffLimit: \(max(node.settings.retriesOfJob, minRetries))
-              \(template.indented(2))
-
-            """
+        return ["backoffLimit: \(retries)"] + template
     }
 }

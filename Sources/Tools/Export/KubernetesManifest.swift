@@ -257,15 +257,13 @@ struct KubernetesManifest {
         let secrets = deployment.variableFiles.map {
             "kubectl create secret generic \(name)-\($0.name)\(option) --from-env-file \(ReadableText.forShell($0.path))"
         }
-        let runsOnce = { (set: NodeSet) in set.nodes[0].settings.job == .once }
-        let jobs = sets.filter { $0.isJob && !runsOnce($0) }.flatMap(\.pods).map { "kubectl delete\(option) job/\($0)" }
-        let keptJobs = sets.filter(runsOnce).flatMap(\.pods).flatMap {
-            [
-                "# Do not delete job/\($0): the next `kubectl apply` would create the Job and run it again.",
-                "# After a change, kubectl may report that this Job is immutable. It still applies all other objects.",
-            ]
+        let jobs = sets.filter { $0.isJob && !$0.nodes[0].isSwitchedOff }.flatMap(\.pods)
+            .map { "kubectl delete\(option) job/\($0)" }
+        let pods = sets.flatMap(\.pods)
+        let manualJobs = Deployment.commentOnRunning(deployment.nodes) {
+            "kubectl create job\(option) \(pods[$0.place]) --from=cronjob/\(pods[$0.place])"
         }
-        let forwards = zip(deployment.nodes, sets.flatMap(\.pods)).filter { !$0.0.published.isEmpty }.map { node, pod in
+        let forwards = zip(deployment.nodes, pods).filter { !$0.0.published.isEmpty }.map { node, pod in
             let ports = node.sortedPublished.map { "\($0.outer):\($0.inner)" }
             return "kubectl port-forward\(option) pod/\(pod) \(ports.joined(separator: " "))"
         }
@@ -281,7 +279,7 @@ struct KubernetesManifest {
             + jobs.commented(
                 "Kubernetes refuses to change a Job. Delete it before you apply a change, which runs it again:"
             )
-            + keptJobs + forwards.commented("A published port is open at your loopback while its command runs:")
+            + manualJobs + forwards.commented("A published port is open at your loopback while its command runs:")
     }
 
     private var secretCommands: String {

@@ -133,10 +133,9 @@ struct SystemdUnits {
         let variables = supplied.isEmpty ? [] : ["install -D --mode 600 \(TargetVariables.file) \(variablesPath)"]
         let heading =
             "Write \(TargetVariables.list(supplied)) into \(TargetVariables.file) as NAME='value', and install it:"
-        let jobs = nodes.filter(\.isJob).map { job in
-            (doneFile(of: job).map { "rm -f \($0) && " } ?? "") + "systemctl restart \(unit(of: job))"
-        }
-        let wanted = nodes.map { unit(of: $0) } + nodes.flatMap(proxies).map(\.socket)
+        let started = nodes.filter { !$0.isSwitchedOff }
+        let jobs = started.filter(\.isJob).map { "systemctl restart \(unit(of: $0))" }
+        let wanted = started.map { unit(of: $0) } + nodes.flatMap(proxies).map(\.socket)
         let lastFirst = nodes.filter { !$0.isJob }.reversed().map { unit(of: $0) }.joined(separator: " ")
         let comment = """
             \(nodes.contains(where: \.isBuiltIn) ? "# Install node-worker in /usr/local/bin or /usr/bin." : "")
@@ -151,6 +150,7 @@ struct SystemdUnits {
             \(lastFirst.isEmpty ? "" : "#   for unit in \(lastFirst); do systemctl restart $unit || break; done")
             #   systemctl enable --now \(target)
             \(jobs.commented("Run a job again, which also restarts all later roles on this host:").indented(0))
+            \(Deployment.commentOnRunning(nodes) { "systemctl start \(unit(of: $0))" }.indented(0))
             """
         return comment.withoutBlankLines + """
             [Unit]
@@ -183,27 +183,26 @@ struct SystemdUnits {
         let variables = SystemdVariables(of: node, deployment.variables)
         let input = node.settings.worker.takesInput ? [unit(of: node, "socket")] : []
         let earlier = ["network-online.target"] + input + localPrerequisites(of: node).map { unit(of: $0) }
-        let jobs = localPrerequisites(of: node).filter(\.isJob).map { unit(of: $0) }
-        // A job that fails slowly would never reach a limit that counts only its recent starts.
-        let isRetriedJob = node.isJob && lifecycle.restart != .never
+        // systemd passes a restart on along `Requires` and `PartOf`, which must not run a node that is switched off.
+        let jobs = node.isSwitchedOff ? [] : localPrerequisites(of: node).filter(\.isJob).map { unit(of: $0) }
+        let limit = node.isJob ? nil : lifecycle.limit
         let head = """
             [Unit]
             Description=\(node.name) of the cluster \(name)
-            PartOf=\(target)
+            \(node.isSwitchedOff ? "" : "PartOf=\(target)")
             Wants=\((["network-online.target"] + input).joined(separator: " "))
             After=\(earlier.joined(separator: " "))
             \(jobs.isEmpty ? "" : "Requires=\(jobs.joined(separator: " "))")
-            \(doneFile(of: node).map { "ConditionPathExists=!\($0)" } ?? "")
-            StartLimitIntervalSec=\(isRetriedJob ? "infinity" : span(lifecycle.limit?.within ?? .zero))
-            StartLimitBurst=\((isRetriedJob ? node.settings.retriesOfJob : lifecycle.limit?.count ?? 0) + 1)
+            StartLimitIntervalSec=\(span(limit?.within ?? .zero))
+            StartLimitBurst=\((limit?.count ?? 0) + 1)
             """
         let service = """
             [Service]
-            \(node.isJob ? "Type=oneshot\nRemainAfterExit=yes" : "")
+            \(node.isJob ? "Type=oneshot" : "")
+            \(node.isJob && !node.isSwitchedOff ? "RemainAfterExit=yes" : "")
             \(variables.check.map { "ExecStartPre=\(words($0))" } ?? "")
             ExecStart=\(words(variables.command(command(of: node))))
             \(waiting(for: node, variables).map { "ExecStartPost=\(words($0))" } ?? "")
-            \(doneFile(of: node).map { "ExecStartPost=\(words(["touch", $0]))" } ?? "")
             TimeoutStartSec=\(node.settings.startupLimit.map(span) ?? "infinity")
             \(variables.plain.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
             \(variables.supplied.isEmpty ? "" : "EnvironmentFile=\(variables.needsFile ? "" : "-")\(variablesPath)")
@@ -214,7 +213,7 @@ struct SystemdUnits {
             \(sharedUser.map { "User=\($0)" } ?? "")
             StateDirectory=\(name)/\(node.name)
             WorkingDirectory=\(workingDirectory(of: node).replacing("%", with: "%%"))
-            Restart=\(restart(lifecycle))
+            Restart=\(node.isJob ? "no" : restart(lifecycle))
             RestartSec=\(span(lifecycle.backoff.initial))
             KillSignal=\(lifecycle.stop.signal)
             TimeoutStopSec=\(span(stopTimeout(lifecycle)))
@@ -231,19 +230,25 @@ struct SystemdUnits {
     }
 
     private func command(of node: ExportedNode) -> [String] {
-        let command = node.isBuiltIn ? ["node-worker", folder(of: node)] : node.command
+        let command = retryLoop(of: node) + (node.isBuiltIn ? ["node-worker", folder(of: node)] : node.command)
         return node.folderScript?.command(running: command) ?? absolute(command, of: node)
+    }
+
+    /// Returns the words that make a job retry within one start. With `Restart`, the first failure would also fail the
+    /// units that require the job, and a later success would not start them (systemd's issue 18856).
+    private func retryLoop(of node: ExportedNode) -> [String] {
+        let retries = node.settings.retriesOfJob
+        guard node.isJob, retries > 0 else { return [] }
+        let seconds = node.lifecycle.backoff.initial / .seconds(1)
+        let script =
+            #"n=0; until "$@"; do code=$?; [ $((n += 1)) -le \#(retries) ] || exit $code; sleep \#(seconds); done"#
+        return ["sh", "-c", script, "sh"]
     }
 
     /// Returns the directory in which systemd starts the node. A ``FolderScript`` starts in the node's folder, because the
     /// program's working directory may not exist until the script has created it.
     private func workingDirectory(of node: ExportedNode) -> String {
         (node.folderScript == nil ? node.directory : nil) ?? folder(of: node)
-    }
-
-    /// Returns the file that keeps a job with `job: once` from running at each boot; nil for any other node.
-    private func doneFile(of node: ExportedNode) -> String? {
-        node.settings.job == .once ? "\(folder(of: node))/\(ExportedNode.doneFile)" : nil
     }
 
     /// A dynamic user has no home, and since systemd 257 may run no file of its folder.

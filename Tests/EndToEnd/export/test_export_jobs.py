@@ -1,6 +1,8 @@
-"""The command of an exported job tells Compose whether the job has succeeded."""
+"""The command of an exported job tells the engine whether the job has succeeded."""
 
 import os
+import re
+import shlex
 import signal
 import subprocess
 from pathlib import Path
@@ -15,13 +17,15 @@ def exported_command(new_cluster, job):
     return [word.replace("$$", "$") for word in service["entrypoint"]]
 
 
-def test_a_job_with_once_runs_until_it_has_succeeded(new_cluster, tmp_path):
-    words = exported_command(new_cluster, "{job: once, command: [mkdir, first/second]}")
-    command = [word.replace("/data", str(tmp_path)) for word in words]
-    assert subprocess.run(command, cwd=tmp_path, check=False).returncode == 1
-    (tmp_path / "first").mkdir()
-    assert [subprocess.run(command, cwd=tmp_path, check=False).returncode for _ in range(2)] == [0, 0]
-    assert (tmp_path / "first/second").exists()
+@pytest.mark.parametrize(("failures", "code", "attempts"), [(0, 0, 1), (2, 0, 3), (3, 7, 3)])
+def test_under_systemd_a_job_retries_within_one_start(new_cluster, tmp_path, failures, code, attempts):
+    script = f"echo >> attempts; [ $(wc -l < attempts) -gt {failures} ] || exit 7"
+    job = "{job: always, command: [sh, job.sh], restart: {policy: on-failure, limit: {count: 2}}}"
+    (tmp_path / "job.sh").write_text(script)
+    units = new_cluster(f"template: none\nroles: {{migrate: {job}}}").do("export", "systemd")
+    [start] = re.findall("^ExecStart=(.*)", units, re.MULTILINE)
+    assert subprocess.run(shlex.split(start.replace("$$", "$")), cwd=tmp_path, check=False).returncode == code
+    assert (tmp_path / "attempts").read_text() == "\n" * attempts
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root, for a namespace of processes")

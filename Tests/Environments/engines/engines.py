@@ -94,6 +94,9 @@ class Systemd:
             for host in self.folders:
                 self.on(host, f"systemctl {command}")
 
+    def run_seed(self):
+        self.follow(self.HOSTS[0], "never starts by itself")
+
     def host(self, node):
         return self.HOSTS[0 if self.program.has_roles else number(self.program, node) - 1]
 
@@ -144,6 +147,9 @@ class Compose:
 
     def restart(self):
         shell("docker compose down\n" + comment("compose.yaml", "Start the nodes"))
+
+    def run_seed(self):
+        shell(comment("compose.yaml", "never starts by itself"))
 
     def address(self, node):
         return "localhost", 4000 + number(self.program, node) + self.program.distance
@@ -215,6 +221,9 @@ class Kubernetes:
     def restart(self):
         shell(f"kubectl delete pods --selector app.kubernetes.io/instance={self.program.name}")
 
+    def run_seed(self):
+        shell(comment("mesh.yaml", "never starts by itself") + "kubectl wait --for=condition=Complete --timeout=10m job/seed-1")
+
     def pod(self, node):
         """Returns the name of the pod with a node's role and index."""
         kind, index = node.split("-")
@@ -235,7 +244,7 @@ class Kubernetes:
         return shell("kubectl get pods && kubectl events --types Warning && find /var/log/pods -name '*.log' -exec tail --lines 20 {} +")
 
     def remove(self):
-        shell("kubectl delete --filename mesh.yaml && kubectl delete pods,secrets,pvc,pv --all --now --wait=false")
+        shell("kubectl delete --filename mesh.yaml && kubectl delete jobs,pods,secrets,pvc,pv --all --now --wait=false")
 
 
 ENGINES = {"systemd": Systemd, "compose": Compose, "kubernetes": Kubernetes}

@@ -126,9 +126,10 @@ roles:
 
 
 class Seeded(TwoRoles):
-    """The seed fails if it runs a second time, and the peers then cannot start."""
+    """The peers need the migration, whose first attempt fails. The seed fails if it runs a second time."""
 
-    config = TwoRoles.config.replace("after: [hub]", "after: [hub, seed]") + """\
+    config = TwoRoles.config.replace("after: [hub]", "after: [hub, migrate, seed]") + """\
+  migrate: {job: always, restart: {policy: on-failure}, command: [sh, -c, "[ -e tried ] || { : > tried; exit 1; }"]}
   seed: {job: once, after: [hub], command: [python3, -c, "import os; os.mkdir('seeded')"]}
 """
 

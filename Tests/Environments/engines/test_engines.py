@@ -120,11 +120,14 @@ def test_a_private_node_and_one_without_websocket_join(engine, program, cluster)
 
 
 @pytest.mark.parametrize("program", [Seeded()], ids=["seeded"])
-def test_a_job_with_once_does_not_run_at_the_next_start(engine, program, cluster):
+def test_a_job_with_once_runs_only_by_its_command(engine, program, cluster):
     engine.deploy(program)
     cluster.write("first")
     engine.restart()
     cluster.expect("first")
+    engine.run_seed()
+    with pytest.raises(AssertionError, match="seed-1"):
+        engine.run_seed()
 
 
 @pytest.mark.parametrize("program", [Drafted()], ids=["drafted"])

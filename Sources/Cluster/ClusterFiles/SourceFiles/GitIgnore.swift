@@ -57,10 +57,24 @@ struct GitIgnore {
 
     /// Whether the parts of a path match those of a pattern, in which `**` stands for any number of folders.
     static func matches(_ glob: ArraySlice<Substring>, _ parts: ArraySlice<Substring>) -> Bool {
-        guard let first = glob.first, let part = parts.first else { return glob.isEmpty && parts.isEmpty }
-        guard first == "**" else {
-            return fnmatch(String(first), String(part), 0) == 0 && matches(glob.dropFirst(), parts.dropFirst())
+        var (glob, parts) = (glob, parts)
+        // After a mismatch, only the latest `**` has to take one more part. Trying the earlier ones too would take
+        // exponential time, and could find nothing new.
+        var afterStars: (glob: ArraySlice<Substring>, parts: ArraySlice<Substring>)?
+        while let part = parts.first {
+            let pattern = glob.popFirst()
+            if pattern == "**" {
+                if glob.isEmpty { return true }
+                afterStars = (glob, parts)
+            } else if let pattern, fnmatch(String(pattern), String(part), 0) == 0 {
+                parts.removeFirst()
+            } else {
+                guard let retry = afterStars else { return false }
+                glob = retry.glob
+                parts = retry.parts.dropFirst()
+                afterStars = (glob, parts)
+            }
         }
-        return glob.count == 1 || matches(glob.dropFirst(), parts) || matches(glob, parts.dropFirst())
+        return glob.isEmpty
     }
 }

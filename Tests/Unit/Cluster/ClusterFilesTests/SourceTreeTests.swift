@@ -47,4 +47,11 @@ import Testing
             #expect(tree.files.keys.map(layout.name).sorted() == expected)
         }
     }
+
+    @Test(arguments: [("a/b", false), ("c/b", true), ("c/a/c/b", true), ("c/a/b", false)])
+    func manyDoubleStarsDoNotMultiplyTheWork(ending: String, isMatched: Bool) {
+        let patterns = SourcePatterns([String(repeating: "**/a/", count: 20) + "**/c/b"], in: "/shop")
+        let path = "/shop/" + String(repeating: "a/", count: 60) + ending
+        #expect((patterns.includes(path, foundIn: "/shop") == true) == isMatched)
+    }
 }

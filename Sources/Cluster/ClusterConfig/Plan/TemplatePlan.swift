@@ -45,13 +45,14 @@ package enum TemplateEntry: Hashable, Sendable {
     private static let linkEnding = ":link"
 
     /// `SOURCE:TARGET` copies a file, or the contents of a folder, as COPY does in a Dockerfile. The source may have
-    /// wildcards. A file goes into the target if that is `.` or ends with a slash.
+    /// wildcards. A file goes into the target if that ends with a slash, or is a folder already.
     case copy(source: String, target: String)
     /// `SOURCE:TARGET:link` makes a symbolic link, which stands in for a bind mount. The source may have placeholders.
     case link(source: String, target: String)
     /// `none:TARGET` makes a folder. Like a volume, it gets the files of earlier entries only when the node is created.
     case emptyFolder(target: String)
     /// `!PATTERN` leaves files out of the earlier copies. If it names a `.dockerignore`, that file has the patterns.
+    /// They begin at the file's folder, or at the folder behind a colon.
     case exclusion(pattern: String)
 
     /// Returns nil if the text has none of the four forms, or if its target lies outside the node's folder.
@@ -82,6 +83,13 @@ package enum TemplateEntry: Hashable, Sendable {
         } else {
             self = .copy(source: source, target: target)
         }
+    }
+
+    /// Returns whether a source with wildcards stands for one file, as in `target/*.jar:app.jar`. It does if the target
+    /// has the same extension. Any other target is a folder for all matches.
+    package static func isOneFile(_ source: String, copiedTo target: String) -> Bool {
+        let ending = source.split(separator: ".", omittingEmptySubsequences: false).dropFirst().last ?? ""
+        return !ending.isEmpty && !ending.contains("/") && target.hasSuffix(".\(ending)")
     }
 
     /// The entry as cluster.yaml has it.

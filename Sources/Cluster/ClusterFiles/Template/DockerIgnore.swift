@@ -1,78 +1,68 @@
 import Basics
-import Glibc
 import Posix
 
 /// The patterns of a `.dockerignore` file (Docker's manual, "Build context").
 ///
-/// Unlike in `.gitignore`, every pattern begins at the file's folder, and `!` can bring a file back although its folder
+/// Unlike in `.gitignore`, every pattern begins at the build context, and `!` can bring a file back although its folder
 /// is ignored.
 package struct DockerIgnore {
     package static let fileName = ".dockerignore"
     private static let limitInBytes = 1 << 20
 
-    private struct Pattern {
-        let parts: [Substring]
-        let isException: Bool
-        /// The last part, which rules out most paths at little cost.
-        let lastPart: String
-    }
+    private let context: String
+    private var rules: [(pattern: DockerPattern, isException: Bool)] = []
 
-    private let folder: String
-    private var patterns: [Pattern] = []
-
-    /// Reads the file at an absolute path. A missing file has no patterns.
-    init(at path: String) throws(SystemCallError) {
+    /// Reads the file that an exclusion of a template names, as `FILE` or as `FILE:CONTEXT`. The context is the file's
+    /// folder by default. A missing file has no patterns. Returns nil if the exclusion is a pattern itself.
+    init?(namedBy exclusion: String, in layout: Layout) throws(SystemCallError) {
+        guard let (file, context) = Self.paths(in: exclusion) else { return nil }
+        let path = File.normalised(layout.path(of: file))
         let exists = try FileInfo.ifExists(at: path, followingLinks: true) != nil
-        self.init(exists ? try File.read(path, limitInBytes: Self.limitInBytes) : [], in: File.split(path).folder)
+        self.init(
+            exists ? try File.read(path, limitInBytes: Self.limitInBytes) : [],
+            in: context.map { File.normalised(layout.path(of: $0)) } ?? File.split(path).folder
+        )
     }
 
-    package init(_ contents: [UInt8], in folder: String) {
-        self.folder = folder
+    private static func paths(in exclusion: String) -> (file: String, context: String?)? {
+        if exclusion.hasSuffix(fileName) { return (exclusion, nil) }
+        guard let colon = exclusion.lastIndex(of: ":"), exclusion[..<colon].hasSuffix(fileName) else { return nil }
+        return (String(exclusion[..<colon]), String(exclusion[colon...].dropFirst()))
+    }
+
+    package init(_ contents: [UInt8], in context: String) {
+        self.context = context
         let text = String(decoding: TextDecoder.decode(contents), as: UTF8.self)
         for line in text.split(whereSeparator: \.isNewline) where line.first != "#" {
             let trimmed = Self.trimmed(line)
             let isException = trimmed.first == "!"
             let glob = Self.trimmed(trimmed.dropFirst(isException ? 1 : 0))
-            let parts = File.normalised("/\(glob)").split(separator: "/").flatMap(Self.withWholeWildcard)
-            guard let last = parts.last else { continue }
-            patterns.append(Pattern(parts: parts, isException: isException, lastPart: String(last)))
+            let pattern = relativePath(of: File.normalised("\(context)/\(glob)"))
+            if !pattern.isEmpty { rules.append((DockerPattern(pattern), isException)) }
         }
     }
 
     /// Returns whether Docker leaves out an absolute path. The last pattern that matches it, or a folder above it, decides.
     package func ignores(_ path: String) -> Bool {
-        let parts = parts(of: path)
-        let names = parts.map(String.init)
-        let last = patterns.last { pattern in
-            names.indices.contains { index in
-                fnmatch(pattern.lastPart, names[index], 0) == 0
-                    && GitIgnore.matches(pattern.parts[...], parts[...index])
-            }
-        }
-        return last?.isException == false
+        let path = relativePath(of: path)
+        return !path.isEmpty && rules.last { $0.pattern.matchesPathOrParent(path) }?.isException == false
     }
 
     /// Returns whether an exception may bring back something in an ignored folder.
-    func hasException(below path: String) -> Bool {
-        let parts = parts(of: path)
-        return patterns.filter(\.isException).contains { pattern in
-            let start = pattern.parts.prefix(parts.count)
-            return start.contains("**") || pattern.parts.count > parts.count && GitIgnore.matches(start, parts[...])
-        }
+    package func hasException(below folder: String) -> Bool {
+        let start = relativePath(of: folder) + ["/"]
+        return rules.contains { $0.isException && $0.pattern.mayMatchPath(beginningWith: start) }
     }
 
-    private func parts(of path: String) -> [Substring] {
-        path.isBelow(folder) ? path.dropFirst(folder.count).split(separator: "/") : []
+    /// Returns the part of a path that follows the context; nothing for a path outside of it.
+    private func relativePath(of path: String) -> [Unicode.Scalar] {
+        guard path.isBelow(context) else { return [] }
+        return Array(path.unicodeScalars.dropFirst(context.unicodeScalars.count).drop { $0 == "/" })
     }
 
     private static func trimmed(_ text: Substring) -> Substring {
         var rest = text.drop(while: \.isWhitespace)
         while rest.last?.isWhitespace == true { rest.removeLast() }
         return rest
-    }
-
-    /// Turns `**.log`, which matches at any depth, into `**` and `*.log`.
-    private static func withWholeWildcard(_ part: Substring) -> [Substring] {
-        part.hasPrefix("**") && part.count > 2 ? ["**", part.dropFirst()] : [part]
     }
 }

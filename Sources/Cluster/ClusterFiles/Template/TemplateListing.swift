@@ -87,10 +87,20 @@ package struct TemplateListing: Equatable, Sendable {
     private mutating func copy(_ source: String, to target: String, _ search: Search) throws(APIError) {
         let path = File.normalised(search.layout.path(of: source))
         let hasWildcards = source.contains { "*?[".contains($0) } && Self.info(at: path) == nil
-        let entersFolder = hasWildcards || target.hasSuffix("/") || Self.cleaned(target).isEmpty
-        for match in hasWildcards ? search.matches(of: source) : [path] {
-            let place = Self.cleaned(target)
-            let file = entersFolder ? Self.joined(place, File.split(match).name) : place
+        let place = Self.cleaned(target)
+        let isFolder = target.hasSuffix("/") || place.isEmpty || folders[place] != nil
+        let isRenamed = !isFolder && (!hasWildcards || TemplateEntry.isOneFile(source, copiedTo: target))
+        var matches = hasWildcards ? search.matches(of: source) : [path]
+        if isRenamed, matches.isEmpty { matches = [path] }
+        if isRenamed, matches.count > 1 {
+            throw APIError(
+                .configuration,
+                "`template` copies `\(source)` to the file `\(target)`, but the pattern matches "
+                    + "\(ReadableText.few(matches.map(search.layout.name))); delete the old files, or name one file"
+            )
+        }
+        for match in matches {
+            let file = isRenamed ? place : Self.joined(place, File.split(match).name)
             guard let info = Self.info(at: match) else {
                 missingParts.append(Part(source: match, target: file))
                 continue
@@ -215,14 +225,10 @@ extension TemplateListing {
             self.layout = layout
             var texts: [String] = []
             for case .exclusion(let pattern) in later {
-                guard pattern.hasSuffix(DockerIgnore.fileName) else {
-                    texts.append("!\(pattern)")
-                    continue
+                let file = try withAPIError(.configuration, "cannot read `template`") {
+                    try DockerIgnore(namedBy: pattern, in: layout)
                 }
-                let path = File.normalised(layout.path(of: pattern))
-                ignoreFiles.append(
-                    try withAPIError(.configuration, "cannot read `template`") { try DockerIgnore(at: path) }
-                )
+                if let file { ignoreFiles.append(file) } else { texts.append("!\(pattern)") }
             }
             patterns = SourcePatterns(texts, in: layout.directory)
         }

@@ -24,6 +24,9 @@ struct ComposeFile {
     private(set) var mentionedHosts: [String: [Int]] = [:]
     /// The absolute paths of the bind-mounted folders in which any service stores data.
     private(set) var dataFolders: [String] = []
+    /// The items of `volumes` in all services.
+    private(set) var volumes: [ComposeVolume] = []
+    private let declaredVolumes: YAMLNode?
     private let topLevelKeys: ComposeKeys
 
     init(_ source: DraftInput) throws(YAMLError) {
@@ -40,6 +43,7 @@ struct ComposeFile {
             && root["hooks"] == nil
         let written = isFlat ? top : root["services"]?.entries ?? []
         topLevelKeys = ComposeKeys(topLevel: isFlat ? [] : top)
+        declaredVolumes = root["volumes"]
         guard (1...DraftInput.maxRoles).contains(written.count) else {
             throw YAMLError(
                 "expected a compose file with 1 to \(DraftInput.maxRoles) services under `services`, "
@@ -55,6 +59,7 @@ struct ComposeFile {
         shareBuilds()
         placeNumberedServices()
         for service in services { findHosts(in: service) }
+        volumes = services.flatMap { $0.items("volumes") }.map { ComposeVolume($0.value, in: self) }
         dataFolders = mounts.filter(\.holdsData).compactMap(\.boundPath).distinct
     }
 
@@ -106,10 +111,12 @@ struct ComposeFile {
 
     /// The bind-mounted folders of the project that do not exist. A missing file is left to the user.
     private var missingFolders: [String] {
-        mounts.compactMap(\.boundPath).distinct.filter { path in
-            let isInProject = path.isWithin(source.folder) || path.isWithin(source.clusterDirectory)
-            return isInProject && !source.exists(path) && !File.looksLikeFile(path)
-        }
+        mounts.compactMap(\.boundPath).distinct.filter { !source.exists($0) && !File.looksLikeFile($0) }
+    }
+
+    /// Returns whether `docker compose down --volumes` keeps a volume. The older form of the key is a mapping with a name.
+    func isExternal(volume name: String) -> Bool {
+        declaredVolumes?[name]?["external"].map { flag($0) != false } ?? false
     }
 
     /// Returns how many containers mount a named volume.

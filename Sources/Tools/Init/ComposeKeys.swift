@@ -16,7 +16,7 @@ struct ComposeKeys {
             read: ["services", "version", "volumes"],
             leftOut: ["name", "networks", "secrets", "configs", "models"]
         ),
-        "file.volumes": Level(leftOut: ["name", "driver", "labels"], isUnderNames: true),
+        "file.volumes": Level(read: ["external"], leftOut: ["name", "driver", "labels"], isUnderNames: true),
         "service": Level(
             read: [
                 "build", "command", "container_name", "depends_on", "deploy", "entrypoint", "env_file", "environment",
@@ -68,8 +68,6 @@ struct ComposeKeys {
     private static let adviceByPath = [
         "file.include": "included files are not read, so add a role for each of their services",
         "file.volumes.driver_opts":
-            "the supervisor does not mount volumes, so copy any data that the program needs from this volume",
-        "file.volumes.external":
             "the supervisor does not mount volumes, so copy any data that the program needs from this volume",
         "service.configs": "the supervisor does not mount files, so give the program their real paths",
         "service.extends": "that service was not read, so copy its settings into this role",

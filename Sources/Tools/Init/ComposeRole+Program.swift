@@ -157,7 +157,9 @@ extension ComposeRole {
         var result: [(name: String, value: String?)] = []
         let arguments = Set(service.buildArguments.map(\.name))
         let overridden = Set(service.environment.map(\.name) + ["PORT", ""]).union(variablesOfFiles.keys)
-        for (name, value) in dockerfile.environment.sorted(by: { $0.key < $1.key }) where !overridden.contains(name) {
+        var ofImage = dockerfile.environment
+        if ofImage["HOME"] == nil { ofImage["HOME"] = disk.home }
+        for (name, value) in ofImage.sorted(on: \.key) where !overridden.contains(name) {
             let usesArgument = ComposeVariables.references(in: value).contains { arguments.contains($0.name) }
             if dockerfile.unresolved.contains(name), usesArgument {
                 section.addGap(

@@ -99,6 +99,12 @@ struct ComposeVolume {
 
     var name: String? { isBound ? nil : source }
 
+    /// Returns the absolute path of a bind mount; nil for a volume, and for a path that begins with `~`.
+    func path(in input: DraftInput) -> String? {
+        guard isBound, let source, !source.hasPrefix("~") else { return nil }
+        return File.absolutePath(of: source, in: input.folder)
+    }
+
     init(_ node: YAMLNode, in file: ComposeFile) {
         let parts =
             file.text(node)?.split(separator: ":", maxSplits: 2).map(String.init)

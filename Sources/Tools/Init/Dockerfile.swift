@@ -39,6 +39,17 @@ struct Dockerfile {
 
     /// Bounds the growth of a value that repeats earlier ones. A longer one stays unexpanded.
     private static let maxValueLength = 4096
+    /// The folders that nearly every base image has (Filesystem Hierarchy Standard).
+    private static let systemFolders = [
+        "/bin", "/etc", "/home", "/lib", "/mnt", "/opt", "/root", "/run", "/sbin", "/srv", "/tmp", "/usr/bin",
+        "/usr/lib",
+        "/usr/local/bin", "/usr/local/etc", "/usr/local/lib", "/usr/local/sbin", "/usr/local/share", "/usr/local/src",
+        "/usr/sbin", "/usr/share", "/usr/src", "/var/lib", "/var/log", "/var/tmp",
+    ]
+    /// The options of COPY and ADD that are translated, or that change nothing for a node.
+    private static let knownOptions = ["--chown", "--from", "--link"]
+    /// ADD unpacks such files.
+    private static let archiveEndings = [".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tbz2", ".tar.xz", ".txz", ".tar.zst"]
 
     private(set) var base = ""
     /// The base images of this stage, and of the stages that it copies from.
@@ -50,6 +61,10 @@ struct Dockerfile {
     private(set) var healthCheck: [String] = []
     private(set) var stopSignal: String?
     private(set) var workingDirectory: String?
+    /// The values of all WORKDIR instructions so far, each of which has created its folder.
+    private var enteredFolders: [String] = []
+    /// The home folder of the USER, as `useradd` would make it.
+    private(set) var home = "/root"
     private(set) var ports: [Int] = []
     private(set) var environment: [String: String] = [:]
     /// The names whose values use a variable that only the base image or the build knows.
@@ -65,6 +80,8 @@ struct Dockerfile {
     private(set) var leftOut: [String] = []
     /// The instructions whose effect is unknown.
     private(set) var unread: [String] = []
+    /// The instructions COPY and ADD that ``copies`` does not follow, each with what the user has to do.
+    private(set) var untranslated: [(line: String, advice: String)] = []
     private var arguments: [String: String] = [:]
     private var inheritsCommand = false
 
@@ -195,7 +212,9 @@ struct Dockerfile {
         case "SHELL": shell = Self.list(argument) ?? shell
         case "HEALTHCHECK": readHealthCheck(argument)
         case "STOPSIGNAL": stopSignal = words.first ?? argument
-        case "WORKDIR": workingDirectory = destination
+        case "WORKDIR":
+            workingDirectory = destination
+            enteredFolders.append(destination)
         case "EXPOSE":
             let numbers = words.compactMap { ComposePort.range($0.prefix { $0 != "/" })?.first }
             ports += numbers
@@ -206,7 +225,10 @@ struct Dockerfile {
                 arguments[name] = chosen?.contains("$") == true ? nil : chosen
             }
         case "ENV" where !words.isEmpty: readVariables(argument)
-        case "USER": leftOut.append(instruction.text)
+        case "USER":
+            let user = (words.first ?? "").prefix { $0.isLetter || $0.isNumber || "-_".contains($0) }
+            home = ["root", "0"].contains(user) ? "/root" : File.normalised("/home/\(user)")
+            leftOut.append(instruction.text)
         case "VOLUME": addFolders(words)
         case "RUN":
             // The gap of each build covers the other commands.
@@ -218,8 +240,9 @@ struct Dockerfile {
         }
     }
 
-    /// Reads `[OPTIONS] SOURCE… TARGET`. Downloads and the files of other images are left to the gap of the build.
+    /// Reads `[OPTIONS] SOURCE… TARGET`.
     private mutating func readCopy(_ instruction: Instruction, after stages: [(name: String, image: Dockerfile)]) {
+        func report(_ advice: String) { untranslated.append((instruction.text, advice)) }
         var options: [String] = []
         var rest = instruction.argument[...]
         while rest.hasPrefix("--") {
@@ -229,19 +252,42 @@ struct Dockerfile {
         }
         var origin = Copy.Origin.context
         if let name = options.lazy.compactMap({ $0[...].behind("--from=") }).first {
-            let index = stages.indices.last { stages[$0].name == name || String($0) == name }
-            guard let index else { return }
+            guard let index = stages.indices.last(where: { stages[$0].name == name || String($0) == name }) else {
+                return report("these files come from outside your Dockerfile, so install them if the nodes need them")
+            }
             origin = .stage(stages[index].image)
             allBases = (stages[index].image.allBases + allBases).distinct
+        }
+        for name in options.map({ String($0.prefix { $0 != "=" }) }).distinct where !Self.knownOptions.contains(name) {
+            report("the option \(name) was ignored, so check that `template` gives the nodes the right files")
         }
         var sources = words(of: Instruction(keyword: instruction.keyword, argument: String(rest)))
         guard let written = sources.popLast() else { return }
         let target = File.absolutePath(of: written, in: workingDirectory ?? "/")
-        let isKnownFolder = target == workingDirectory ?? "/" || folders.contains(target) || target.hasSuffix("/bin")
-        let entersFolder = written.hasSuffix("/") || sources.count > 1 || isKnownFolder
-        for source in sources where !source.contains("://") && !source.hasPrefix("<<") {
-            copies.append(Copy(origin: origin, source: source, target: target, entersFolder: entersFolder))
+        let entersFolder =
+            ["", "."].contains(written.split(separator: "/", omittingEmptySubsequences: false).last)
+            || sources.count > 1 || isFolder(target)
+        for source in sources {
+            if let step = Self.stepByHand(for: source, isAdded: instruction.keyword == "ADD") {
+                report("\(step) in your project, and add the result to `template`")
+            } else {
+                copies.append(Copy(origin: origin, source: source, target: target, entersFolder: entersFolder))
+            }
         }
+    }
+
+    /// Returns what the user has to do for a source that Docker does not simply copy; nil for any other source.
+    private static func stepByHand(for source: String, isAdded: Bool) -> String? {
+        if source.hasPrefix("<<") { return "save the here-document as a file" }
+        if source.contains("://") || source.hasPrefix("git@") { return "download these files" }
+        return isAdded && archiveEndings.contains(where: source.hasSuffix) ? "unpack this archive" : nil
+    }
+
+    /// Returns whether the image has a folder at this path by now, as far as the Dockerfile alone shows.
+    private func isFolder(_ path: String) -> Bool {
+        let known = Self.systemFolders + enteredFolders + folders + copies.filter(\.entersFolder).map(\.target)
+        return known.contains { $0.isWithin(path) } || copies.contains { $0.target.isBelow(path) }
+            || path.hasSuffix("/bin")
     }
 
     private mutating func addFolders(_ paths: [String]) {

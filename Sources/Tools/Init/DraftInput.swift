@@ -26,6 +26,8 @@ struct DraftInput {
 
     func hasNeighbour(_ name: String) -> Bool { exists(File.absolutePath(of: name, in: folder)) }
 
+    func isInProject(_ path: String) -> Bool { path.isWithin(folder) || path.isWithin(clusterDirectory) }
+
     func isFolder(_ path: String) -> Bool { exists(path) && read(path) == nil && exists("\(path)/.") }
 
     func draft() throws(YAMLError) -> Draft {

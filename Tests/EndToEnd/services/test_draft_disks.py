@@ -66,12 +66,54 @@ def test_a_node_gets_what_the_dockerfile_copies(bare):
     for name in "src/a.py", "src/a.md", "src/keep.md", "src/deep/b.log", "conf/site.conf.template", "secret.txt", "one.txt":
         bare.write(name, "{{not a placeholder}}")
     bare.write(".dockerignore", "# notes\n*/*.md\n!src/keep.md\n**/*.log\n")
-    copies = "COPY peer.py o*.txt ./\nCOPY --chown=app src lib\nCOPY conf /etc/site\nRUN mkdir -p snapshots"
+    copies = "COPY peer.py o*.txt ./\nCOPY --chown=app src lib\nCOPY conf /etc/site\nCOPY one.txt lib\nRUN mkdir -p snapshots"
     said = draft(bare, peers(bare), DOCKERFILE.replace("COPY . .", copies))
     assert "based on python:3.11-slim" in said
     bare.say("up")
-    assert files(bare) == {"peer.py", "one.txt", "lib/a.py", "lib/keep.md", "etc/site/site.conf.template"}
+    assert files(bare) == {"peer.py", "one.txt", "lib/one.txt", "lib/a.py", "lib/keep.md", "etc/site/site.conf.template"}
     assert bare.path("node-1/snapshots").is_dir()
+
+
+def test_the_ignore_file_beside_a_dockerfile_begins_at_the_context(project):
+    for name in "app/main.py", "app/dev.db", "app/docker/dev.db":
+        project.write(name, "")
+    project.write("app/docker/Dockerfile.dockerignore", "*.db\n**/*.dockerignore")
+    project.configure(nodes=1, template=["app:.", "!app/docker/Dockerfile.dockerignore:app"])
+    project.say("up")
+    assert files(project) - {"seen.json"} == {"main.py", "docker/dev.db"}
+
+
+def test_a_wildcard_with_the_extension_of_its_target_stands_for_one_file(project):
+    project.configure(nodes=1, template=["target/*.jar:app.jar", "target/*.jar:lib"])
+    assert "target/*.jar" in project.say("up", code=4)
+    project.write("target/shop-1.jar", "one")
+    project.say("up")
+    assert files(project) - {"seen.json"} == {"app.jar", "lib/shop-1.jar"}
+    project.write("target/shop-2.jar", "two")
+    assert "target/shop-1.jar and target/shop-2.jar" in project.say("up", "--update", code=4)
+    project.path("target/shop-1.jar").unlink()
+    project.say("up", "--update")
+    assert project.path("node-1/app.jar").read_text() == "two"
+
+
+def test_a_node_changes_neither_the_users_home_nor_a_read_only_mount(bare):
+    bare.write("samples/orders.csv", "mine")
+    bare.write("samples/load.py", "")
+    draft(bare, peers(bare, volumes=["./samples:/app/in:ro"]))
+    bare.say("up")
+    bare.say("exec", "peer2", "sh", "-c", "echo node > in/orders.csv; cd /; echo node > ~/state")
+    assert bare.path("samples/orders.csv").read_text() == "mine"
+    assert bare.path("node-2/root/state").read_text() == "node\n"
+
+
+def test_an_external_volume_outlasts_down_with_volumes(bare):
+    volumes = {f"data{number}": {"external": True} for number in (1, 2, 3)}
+    draft(bare, peers(bare, volumes=["data#:/data"], environment={"LOG": "/data/wal.log"}), volumes=volumes)
+    bare.say("up")
+    ask(bare, 1, "put v1")
+    bare.say("down", "--volumes")
+    bare.say("up")
+    assert ask(bare, 1, "get") == ["v1"]
 
 
 def test_the_files_of_the_cluster_and_the_dependencies_are_not_copied(bare):

@@ -26,12 +26,12 @@ def peers(project: Project, *, linked: bool = True, **settings: object) -> dict[
     return services
 
 
-def draft(project: Project, services: dict[str, dict], dockerfile: str = DOCKERFILE) -> str:
+def draft(project: Project, services: dict[str, dict], dockerfile: str = DOCKERFILE, **top: object) -> str:
     """Writes the project and its draft, deletes the gaps as the guide does, and returns what `init` has said."""
     project.path("cluster.yaml").unlink()
     project.write("peer.py", (REPOSITORY / "Tests/Support/programs/logging_peer.py").read_text())
     project.write("Dockerfile", dockerfile)
-    project.write("compose.yaml", json.dumps({"services": services}))
+    project.write("compose.yaml", json.dumps({"services": services} | top))
     said = project.say("init", "--from", "compose.yaml")
     text = re.sub(r" *todo:\n( +- .*\n)+", "", project.path("cluster.yaml").read_text())
     project.write("cluster.yaml", text + f"base_port: {project.cluster.base_port}\n")

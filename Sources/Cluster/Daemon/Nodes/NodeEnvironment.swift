@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import Posix
 import WireCalls
 
 /// Builds the environment of a node's process.
@@ -35,6 +36,8 @@ package struct NodeEnvironment {
         var dotEnv: [String: String] = [:]
         /// Variables that override everything else.
         var fixed: [String: String] = [:]
+        /// The absolute working directory.
+        var workingPath: String?
     }
 
     /// The environment of the command that has configured the node.
@@ -71,6 +74,10 @@ package struct NodeEnvironment {
         }
         variables.merge(additions.dotEnv) { _, own in own }
         variables.merge(settings.environment) { _, own in own }
+        // Programs expect an absolute HOME, and would lose a relative one when they change their directory.
+        if let home = settings.environment["HOME"], home.hasPrefix("."), let folder = additions.workingPath {
+            variables["HOME"] = File.absolutePath(of: home, in: folder)
+        }
         variables["NODE_ID"] = settings.ownID ?? settings.name.text
         variables["PUBLIC"] = String(settings.isPublic)
         variables["WEBSOCKET"] = String(settings.usesWebSocket)
@@ -85,6 +92,7 @@ extension NodeEnvironment.Additions {
     /// Reads the node's `.env`, which users edit between starts. A node that the user has made need not have that file.
     init(fromFolderOf node: Node) {
         defaults = ["PORT": String(node.settings.port)]
+        workingPath = node.workingPath
         place["HOSTNAME"] = node.aliases.hostName
         if node.settings.worker.directory != nil { place["PWD"] = node.workingPath }
         do {

@@ -14,8 +14,8 @@ struct ComposeMount {
         case inHomeFolder
     }
 
-    /// The folder beside cluster.yaml for the named volumes that several nodes share.
-    static let folderOfSharedVolumes = "volumes"
+    /// The folder beside cluster.yaml for the mounts that belong neither into a node's folder nor to the project's files.
+    static let folderOfVolumes = "volumes"
     private static let systemFolders = ["/dev", "/etc", "/lib", "/proc", "/run", "/sys", "/usr", "/var/run"]
     /// Servers keep their data below these folders of a container, together with settings that they write themselves.
     private static let usualDataFolders = ["/data", "/var/lib"]
@@ -27,12 +27,16 @@ struct ComposeMount {
     private(set) var holdsData = false
     /// Whether this is a bind mount of one file that the program probably stores data in.
     private(set) var isDataFile = false
+    /// Whether each node gets a copy of a read-only mount, so that it cannot change the user's files.
+    private(set) var isCopied = false
+    /// The beginning of a sentence that says why the mount became a folder in ``folderOfVolumes``; nil for other mounts.
+    private(set) var reasonForOwnFolder: String?
 
     var target: String { volume.target }
     var isVolume: Bool { if case .volume = content { true } else { false } }
     var boundPath: String? { if case .bound(let path) = content { path } else { nil } }
-    /// Whether this is a named volume that became a folder of the project, because several nodes use it.
-    var isSharedVolume: Bool { volume.name != nil && boundPath != nil }
+    /// Whether this is a named volume that became a folder in ``folderOfVolumes``.
+    var isVolumeInProject: Bool { volume.name != nil && boundPath != nil }
 
     /// Whether this is a bind mount of a path in `node-N`, which became a volume.
     var isInNodeFolder: Bool { isVolume && volume.isBound }
@@ -41,22 +45,45 @@ struct ComposeMount {
         self.entry = entry
         volume = ComposeVolume(entry.value, in: file)
         let source = file.source
-        if let name = volume.name, file.containerCount(usingVolume: name) > 1 {
-            content = .bound("\(source.clusterDirectory)/\(Self.folderOfSharedVolumes)/\(name)")
+        let volumes = "\(source.clusterDirectory)/\(Self.folderOfVolumes)"
+        if let name = volume.name, file.isExternal(volume: name) || file.containerCount(usingVolume: name) > 1 {
+            content = .bound("\(volumes)/\(name)")
             holdsData = true
+            reasonForOwnFolder =
+                file.isExternal(volume: name) ? "this external volume becomes" : "all nodes with this volume share"
         } else if !volume.isBound {
             content = .volume(outlastsDown: volume.name != nil)
-        } else if let written = volume.source, !written.hasPrefix("~") {
-            let path = File.absolutePath(of: written, in: source.folder)
+        } else if let path = volume.path(in: source) {
             // `node-N` beside cluster.yaml belongs to the supervisor, so such a mount is the node's own folder.
-            let isInNodeFolder = NodeName(text: String(source.rebased(path).prefix { $0 != "/" })) != nil
-            content = isInNodeFolder ? .volume(outlastsDown: true) : .bound(path)
-            holdsData = !isInNodeFolder && isDataFolder(path, source)
-            let isData = [.json, .output, .other].contains(NameHint(path)) && !volume.isReadOnly
-            isDataFile = isData && !isInNodeFolder && path.isWithin(source.folder) && source.read(path) != nil
+            if NodeName(text: String(source.rebased(path).prefix { $0 != "/" })) != nil {
+                content = .volume(outlastsDown: true)
+            } else if !source.isInProject(path), !source.exists(path), !File.looksLikeFile(path) {
+                // Normalising from the root drops the `..` at the beginning.
+                content = .bound(volumes + File.normalised("/\(source.rebased(path))"))
+                holdsData = true
+                reasonForOwnFolder = "this folder does not exist, and lies outside your project. The nodes get"
+            } else {
+                content = .bound(path)
+                holdsData = isDataFolder(path, source)
+                let isData = [.json, .output, .other].contains(NameHint(path)) && !volume.isReadOnly
+                isDataFile = isData && path.isWithin(source.folder) && source.read(path) != nil
+                isCopied = volume.isReadOnly && Self.canCopy(path, to: target, in: file)
+            }
         } else {
             content = .inHomeFolder
         }
+    }
+
+    /// Returns whether a copy can stand for a read-only mount. It would miss what another service writes there.
+    private static func canCopy(_ path: String, to target: String, in file: ComposeFile) -> Bool {
+        let source = file.source
+        // Numbered services become one role, in whose template only a link can have a source for each node.
+        let isNumbered = file.volumes.contains { other in
+            guard other.target == target, let otherPath = other.path(in: source) else { return false }
+            return otherPath != path && NumberedText(otherPath).literals == NumberedText(path).literals
+        }
+        return source.isInProject(path) && source.exists(path) && !isNumbered
+            && !file.dataFolders.contains { path.isWithin($0) || $0.isWithin(path) }
     }
 
     /// Guesses whether a bind mount is meant for data, and not for the user's code or settings.

@@ -16,13 +16,14 @@ extension ComposeRole {
         return source.exists(context) ? context : nil
     }
 
-    /// The `.dockerignore` of the build; nil if there is none.
-    var ignoreFile: String? {
+    /// The entry of `template` that applies the build's `.dockerignore`; nil if there is no such file.
+    var ignoreFile: TemplateEntry? {
         guard let context = buildContext else { return nil }
         // A file such as `Dockerfile.dockerignore` takes precedence. Its patterns begin at the context, too.
-        let own = dockerfilePath(in: context) + DockerIgnore.fileName
-        let candidates = (File.split(own).folder == context ? [own] : []) + ["\(context)/\(DockerIgnore.fileName)"]
-        return candidates.first(where: source.exists)
+        let candidates = [dockerfilePath(in: context) + DockerIgnore.fileName, "\(context)/\(DockerIgnore.fileName)"]
+        guard let path = candidates.first(where: source.exists) else { return nil }
+        let paths = File.split(path).folder == context ? [path] : [path, context]
+        return .exclusion(pattern: Draft.literal(paths.map(source.rebased).joined(separator: ":")))
     }
 
     /// Reads the Dockerfile, and records what it copies.
@@ -51,8 +52,11 @@ extension ComposeRole {
             if copy.isOfEmptyFolder {
                 disk.folders.append(copy.target)
             } else if let inProject = self.copy(copy, in: context) {
-                disk.copies.append(inProject)
+                add(inProject)
             }
+        }
+        for (line, advice) in stage.untranslated {
+            section.addGap("the Dockerfile has `\(line.abridged)`: \(advice)")
         }
         section.addLeftOut(stage.leftOut.map { "`\($0)`" }, of: "the Dockerfile")
         for line in stage.unread {
@@ -61,6 +65,18 @@ extension ComposeRole {
                     + "so check whether you need it"
             )
         }
+    }
+
+    /// Adds a copy of the Dockerfile. BuildKit may give a file that a wildcard matches the name of the target.
+    private mutating func add(_ copy: ContainerDisk.Copy) {
+        let isPattern = copy.source.contains(where: "*?[".contains) && !source.exists(copy.source)
+        if isPattern, !copy.entersFolder, !TemplateEntry.isOneFile(copy.source, copiedTo: copy.target) {
+            section.addGap(
+                "the Dockerfile copies \(source.rebased(copy.source)) to \(copy.target), which becomes a folder in the "
+                    + "node. If it has to be a file, replace the wildcard in `template` with the file's name"
+            )
+        }
+        disk.copies.append(copy)
     }
 
     /// Asks the user to build the program, unless an earlier service has the same build.

@@ -16,7 +16,9 @@ extension ComposeRole {
     }
 
     /// What the copies from the project leave out: the files in `.dockerignore`, and the data of all services.
-    var exclusions: [TemplateEntry] {
+    var exclusions: [TemplateEntry] { [ignoreFile].compactMap(\.self) + exclusionsOfData }
+
+    private var exclusionsOfData: [TemplateEntry] {
         let copied = disk.copies.filter { $0.kind != .built }.map(\.source)
         let data = file.dataFolders.filter { folder in copied.contains(where: folder.isBelow) }.map(source.rebased)
         let patterns = data.map { folder in
@@ -25,9 +27,7 @@ extension ComposeRole {
             let hasSiblings = data.count { NumberedText($0).literals == NumberedText(folder).literals } > 1
             return (folder.hasPrefix("..") || folder.hasPrefix("/") ? "" : "./") + (hasSiblings ? pattern : folder)
         }
-        return ([ignoreFile.map(source.rebased)].compactMap(\.self) + patterns).distinct.map {
-            .exclusion(pattern: Draft.literal($0))
-        }
+        return patterns.distinct.map { .exclusion(pattern: Draft.literal($0)) }
     }
 
     /// The PORT in the `.env` that the container has in its working directory; nil if there is none.
@@ -40,6 +40,7 @@ extension ComposeRole {
     /// Decides where the container's files are. The paths in the command and the variables can be translated afterwards.
     mutating func arrangeDisk() {
         readBuild()
+        addHome()
         addMounts()
         chooseDirectory()
         translateKeptData()
@@ -48,10 +49,21 @@ extension ComposeRole {
 
     /// Sets `template`, and reports the mounts that the program may not find. Call this after all paths are translated.
     mutating func translateTemplate() {
-        let entries = disk.templateEntries(excluding: exclusions)
+        let entries = disk.templateEntries(ignoreFile: ignoreFile, excluding: exclusionsOfData)
         section.set("template", list: entries.map(\.text), comment: "the files in each node's own folder")
         for mount in disk.mounts { report(mount) }
         reportFixedPaths()
+    }
+
+    /// Gives a built service a home folder in its node's folder. Otherwise all nodes would write to that of the user.
+    private mutating func addHome() {
+        // The draft cannot rewrite a variable in a file, and has a gap for it.
+        guard buildContext != nil, variablesOfFiles["HOME"] == nil else { return }
+        let written = environment["HOME"].map { $0.value ?? "" } ?? dockerfile.environment["HOME"] ?? dockerfile.home
+        guard written.hasPrefix("/"), written != "/", !written.contains("$") else { return }
+        let home = File.normalised(written)
+        disk.home = home
+        disk.folders.append(home)
     }
 
     // MARK: Mounts
@@ -59,7 +71,9 @@ extension ComposeRole {
     private mutating func addMounts() {
         for item in service.items("volumes") {
             let mount = ComposeMount(item, in: file)
-            if let options = mount.volume.options { addComment(item, "`\(options)` is left out") }
+            if let options = mount.volume.options, options != "ro" || mount.boundPath == nil {
+                addComment(item, "`\(options)` is left out")
+            }
             let name = File.split(mount.target).name
             let isAnonymous = mount.content == .volume(outlastsDown: false)
             // People put a volume on such a folder so that mounting the project does not hide what the image has
@@ -68,6 +82,8 @@ extension ComposeRole {
                 addComment(item, "this volume was left out, so the program uses \(name) from your project")
             } else if !isRepeatedByOtherMount(mount) {
                 disk.mounts.append(mount)
+            } else if disk.mount(around: mount.target)?.volume.isReadOnly == false {
+                reportIfReadOnly(mount)
             }
         }
         for mount in disk.mounts { copyIfNotLinkable(mount) }
@@ -85,7 +101,8 @@ extension ComposeRole {
         // The supervisor writes each node's PORT into its `.env`.
         let isDotEnv = mount.target == containerDirectory.map { Directory.path(of: NodeTemplate.settingsFile, in: $0) }
         let inner = disk.mounts.filter { $0.target.isBelow(mount.target) }.map(\.target)
-        guard isDotEnv || !inner.isEmpty else { return }
+        let isProtectedDirectory = mount.isCopied && containerDirectory?.isWithin(mount.target) == true
+        guard isDotEnv || isProtectedDirectory || !inner.isEmpty else { return }
         disk.mounts.removeAll { $0.target == mount.target }
         disk.copies = disk.copies.filter { !disk.fullTarget(of: $0).isWithin(mount.target) }
         disk.copies.append(
@@ -101,11 +118,21 @@ extension ComposeRole {
         )
     }
 
+    /// Reports a read-only mount whose files the nodes use directly.
+    private mutating func reportIfReadOnly(_ mount: ComposeMount) {
+        guard mount.volume.isReadOnly, mount.boundPath != nil else { return }
+        addGap(
+            mount.entry,
+            "the supervisor cannot make this mount read-only, so check that the program does not write to it"
+        )
+    }
+
     private mutating func report(_ mount: ComposeMount) {
-        if mount.isSharedVolume, let path = mount.boundPath {
+        if !mount.isCopied || !disk.isLinked(mount) { reportIfReadOnly(mount) }
+        if let path = mount.boundPath, let reason = mount.reasonForOwnFolder {
             addGap(
                 mount.entry,
-                "all nodes with this volume share the folder \(source.rebased(path)), which starts empty. "
+                "\(reason) the folder \(source.rebased(path)), which starts empty. "
                     + "`down --volumes` does not delete it, so delete it yourself when you want a fresh start"
             )
         }
@@ -135,7 +162,8 @@ extension ComposeRole {
             )
         }
         // The program may reach these mounts by relative paths.
-        let isFound = disk.isInRoot(mount.target) && disk.ownsRoot && (mount.isVolume || disk.isLinked(mount))
+        let isNearby = disk.isInRoot(mount.target) && disk.ownsRoot || disk.isInHome(mount.target)
+        let isFound = isNearby && (mount.isVolume || disk.isLinked(mount))
         if isFound || disk.usedTargets.contains(mount.target) || mount.boundPath == mount.target { return }
         let advice: String
         if mount.isVolume {
@@ -232,7 +260,7 @@ extension ComposeRole {
     // MARK: Kept data
 
     private mutating func translateKeptData() {
-        if disk.mounts.contains(where: { $0.content == .volume(outlastsDown: true) || $0.isSharedVolume }) {
+        if disk.mounts.contains(where: { $0.content == .volume(outlastsDown: true) || $0.isVolumeInProject }) {
             return section.set(
                 "keep_data",
                 "true",

@@ -13,7 +13,7 @@ extension ComposeRole {
         "/dev/", "/proc/", "/bin/sh", "/bin/bash", "/usr/bin/env", "/ip4/", "/ip6/", "/dns",
     ]
     /// Each container has its own files below these paths, but the nodes would share them.
-    private static let privatePaths = ["/data/", "/tmp/", "/var/lib/", "/var/log/", "/var/tmp/", "~/"]
+    private static let privatePaths = ["/data/", "/tmp/", "/var/lib/", "/var/log/", "/var/tmp/"]
     private static let maxSearchedFiles = 2000
 
     /// Returns a translated text with the placeholder for the node's own folder.
@@ -104,12 +104,12 @@ extension ComposeRole {
 
     private static func firstPath(in text: String, beginningWith beginnings: [String]) -> String? {
         // Splitting is slow, and most files contain none of the paths.
-        let stems = beginnings.map { $0 == "~/" ? $0 : String($0.dropLast()) }
+        let stems = beginnings.map { String($0.dropLast()) }
         guard stems.contains(where: { strstr(text, $0) != nil }) else { return nil }
         let words = text.utf8.split { " \t\r\n\"'`=,;()".utf8.contains($0) }
         let found = words.first { word in
             // `/app` is the folder itself, and `/apple` is something else.
-            beginnings.contains { word.starts(with: $0.utf8) || $0 != "~/" && word.elementsEqual($0.utf8.dropLast()) }
+            beginnings.contains { word.starts(with: $0.utf8) || word.elementsEqual($0.utf8.dropLast()) }
         }
         return found.map { String(decoding: $0, as: UTF8.self).abridged }
     }

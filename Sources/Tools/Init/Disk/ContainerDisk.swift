@@ -16,7 +16,7 @@ import Posix
 /// `/app/main.py` becomes `main.py`. A path outside the root keeps its full name, so `/var/lib/raft` becomes `var/lib/raft`.
 struct ContainerDisk {
     /// Files of the project that the image contains.
-    struct Copy: Equatable {
+    struct Copy: Hashable {
         enum Kind {
             /// The Dockerfile copies the files from its context, so `.dockerignore` applies.
             case fromContext
@@ -48,6 +48,8 @@ struct ContainerDisk {
     /// Whether every path below the root is mapped to the node's folder. This is false for an unknown image, where such a
     /// path may be a program that the user has to install.
     var ownsRoot = false
+    /// The home folder of the program; nil for an unknown image.
+    var home: String?
     var copies: [Copy] = []
     var mounts: [ComposeMount] = []
     /// The folders that the Dockerfile creates.
@@ -82,12 +84,15 @@ struct ContainerDisk {
         }
     }
 
-    /// Whether a node reaches a bind mount through a link in its own folder. A program may reach a mount below the root by
+    /// Whether a node has a link to a bind mount in its own folder, or a copy of it. A program may reach a mount below the root by
     /// a relative path that we cannot see, and a link to a data folder makes the supervisor create that folder.
     func isLinked(_ mount: ComposeMount) -> Bool {
         let isInOtherMount = mounts.contains { $0.boundPath != nil && mount.target.isBelow($0.target) }
-        return mount.boundPath != nil && !isInOtherMount && (mount.holdsData || isInRoot(mount.target))
+        let isNeeded = mount.holdsData || mount.isCopied || isInRoot(mount.target) || isInHome(mount.target)
+        return mount.boundPath != nil && !isInOtherMount && isNeeded
     }
+
+    func isInHome(_ path: String) -> Bool { home.map(path.isWithin) ?? false }
 
     func isInRoot(_ path: String) -> Bool { root.map(path.isWithin) ?? false }
 
@@ -100,41 +105,61 @@ struct ContainerDisk {
 
     /// Returns the entries of the role's `template`.
     ///
-    /// - Parameter exclusions: what the copies from the build context leave out.
-    func templateEntries(excluding exclusions: [TemplateEntry]) -> [TemplateEntry] {
-        let fromContext = entries(ofCopies: .fromContext)
-        let fromMounts = entries(ofCopies: .fromMount)
-        let isIgnoreFile = { (entry: TemplateEntry) in entry.text.hasSuffix(DockerIgnore.fileName) }
-        var entries = fromContext + (fromContext.isEmpty ? [] : exclusions.filter(isIgnoreFile)) + fromMounts
-        if !entries.isEmpty { entries += exclusions.filter { !isIgnoreFile($0) } }
+    /// - Parameters:
+    ///   - ignoreFile: applies to the copies from the build context.
+    ///   - data: the exclusions of data folders, which apply to the copies of mounts too.
+    func templateEntries(ignoreFile: TemplateEntry?, excluding data: [TemplateEntry]) -> [TemplateEntry] {
+        var entries = entries(ofCopies: .fromContext)
+        if let ignoreFile, !entries.isEmpty { entries.append(ignoreFile) }
+        entries += self.entries(ofCopies: .fromMount)
+        if !entries.isEmpty { entries += data }
+        // An exclusion applies to all earlier entries, so the built files come last. So do the files that replace them.
         entries += self.entries(ofCopies: .built)
+        let replacing = copies.indices.filter { index in
+            let (copy, earlier) = (copies[index], copies[..<index])
+            return copy.kind == .fromContext && !source.isFolder(copy.source)
+                && earlier.contains { $0.kind == .built && holds($0, fullTarget(of: copy)) }
+        }
+        entries += needed(replacing.map { copies[$0] }).map(entry)
         // The Dockerfile's folders come before the copies, so that updates reach the files in them. A volume comes after
         // the copies, which then fill it only once, as in Docker.
         entries = emptyFolders(at: folders.filter { mount(around: $0) == nil }) + entries
         entries += emptyFolders(at: mounts.filter(\.isVolume).map(\.target))
         for mount in mounts where isLinked(mount) {
             guard let path = mount.boundPath else { continue }
-            entries.append(.link(source: Draft.literal(source.rebased(path)), target: pathInNode(mount.target)))
+            let copy = Copy(source: path, target: mount.target, entersFolder: false, kind: .fromMount)
+            let link = TemplateEntry.link(source: Draft.literal(source.rebased(path)), target: pathInNode(mount.target))
+            entries.append(mount.isCopied ? entry(for: copy) : link)
         }
-        return entries.distinct
+        return entries.keepingLast(ofEach: \.self)
     }
 
     /// Returns the entries for those of the folders that the program can reach.
     private func emptyFolders(at paths: [String]) -> [TemplateEntry] {
-        paths.filter { isInRoot($0) || usedTargets.contains($0) }.map(pathInNode).filter { $0 != "." }
+        paths.filter { isInRoot($0) || isInHome($0) || usedTargets.contains($0) }.map(pathInNode).filter { $0 != "." }
             .map { .emptyFolder(target: $0) }
     }
 
-    func entries(ofCopies kind: Copy.Kind) -> [TemplateEntry] {
-        let wanted = copies.filter { $0.kind == kind && mount(around: $0.target)?.boundPath == nil }
-        return wanted.filter { copy in !wanted.contains { repeats($0, copy) } }.map { copy in
-            let target = pathInNode(copy.target)
-            let path = source.rebased(copy.source)
-            return .copy(
-                source: Draft.literal(path == TemplatePlan.nameOfNone ? "./\(path)" : path),
-                target: copy.entersFolder && target != "." && !source.isFolder(copy.source) ? "\(target)/" : target
-            )
+    func entries(ofCopies kind: Copy.Kind) -> [TemplateEntry] { needed(copies.filter { $0.kind == kind }).map(entry) }
+
+    /// Leaves out the copies that a mount hides, and those whose files the node gets from another copy anyway.
+    private func needed(_ copies: [Copy]) -> [Copy] {
+        let visible = copies.filter { mount(around: $0.target)?.boundPath == nil }.keepingLast(ofEach: \.self)
+        return visible.indices.filter { index in
+            let copy = visible[index]
+            let replaced = visible[..<index].last { holds($0, fullTarget(of: copy)) }
+            return !(visible[(index + 1)...] + [replaced].compactMap(\.self)).contains { repeats($0, copy) }
         }
+        .map { visible[$0] }
+    }
+
+    private func entry(for copy: Copy) -> TemplateEntry {
+        let target = pathInNode(copy.target)
+        let path = source.rebased(copy.source)
+        return .copy(
+            source: Draft.literal(path == TemplatePlan.nameOfNone ? "./\(path)" : path),
+            target: copy.entersFolder && target != "." && !source.isFolder(copy.source) ? "\(target)/" : target
+        )
     }
 
     /// Returns whether the copy of a folder includes another copy, as `COPY . .` includes `COPY requirements.txt .`.

@@ -75,7 +75,7 @@ struct DraftCoverageTests {
         ("env_file: [{path: none, required: false}]", "if you create it"),
         ("healthcheck: {test: ping}", "put its command in `health.ready`"),
         ("working_dir: /w, volumes: [{type: bind, source: ., target: /w}]", #"directory: ".""#),
-        ("volumes: ['.:/w:ro']", "`ro` is left out"),
+        ("volumes: ['.:/w:z']", "`z` is left out"),
         ("volumes: ['~/d:/w']", "use that path instead"),
         ("scale: 2, volumes: ['d:/w']", "share the folder volumes/d"),
         ("build: {dockerfile: none}", "none cannot be read"),
@@ -128,7 +128,7 @@ struct DraftCoverageTests {
     @Test func anUntranslatedKeyOfTheFileOrOfAVolumeIsNamed() throws {
         try expectKeys(in: "{services: {a: {}}, KEYS}", named: "name networks secrets configs models", gaps: "include")
         let volume = "{services: {a: {}}, volumes: {v: {KEYS}}}"
-        try expectKeys(in: volume, named: "name driver labels", gaps: "driver_opts external")
+        try expectKeys(in: volume, named: "name driver labels", gaps: "driver_opts")
     }
 
     @Test(arguments: settings)

@@ -77,7 +77,7 @@ struct DraftTests {
     @Test func aMountedFileIsReachedFromTheFolderOfTheNode() throws {
         let compose = "services: {a: {image: a, command: load -f /mnt/plan.py, volumes: ['./tests:/mnt:ro']}}"
         let text = try translate(compose, beside: ["tests/plan.py": ""]).text
-        #expect(text.contains("../tests/plan.py]") && !text.contains("does not mount"))
+        #expect(text.contains("./mnt/plan.py]") && text.contains("tests:mnt") && !text.contains("does not mount"))
     }
 
     @Test(arguments: [
@@ -104,7 +104,7 @@ struct DraftTests {
     @Test func onlyFoldersOfTheProjectAreCreated() throws {
         let compose = "services: {a: {volumes: ['./data:/a', './a.conf:/b', '/srv/data:/c', './node-1/data:/d']}}"
         let draft = try translate(compose)
-        #expect(draft.missingFolders == ["/shop/data"])
+        #expect(draft.missingFolders == ["/shop/data", "/shop/volumes/srv/data"])
         #expect(draft["a"]["keep_data"] == .yaml("true"))
     }
 
@@ -137,7 +137,7 @@ struct DraftTests {
         ("WORKDIR /app\nCOPY a.py .\nCOPY --from=busybox /bin/sh /bin/sh", "", ["a.py:."]),
     ])
     func theTemplateHasWhatTheContainerHas(instructions: String, settings: String, entries: [String]) throws {
-        let files = ["Dockerfile": "FROM a\n\(instructions)", "a.py": "", "src/main.py": ""]
+        let files = ["Dockerfile": "FROM a\n\(instructions)\nENV HOME=.", "a.py": "", "src/main.py": ""]
         let draft = try translate("services: {a: {build: ., \(settings)}}", beside: files)
         #expect(draft["a"]["template"] == .list(entries))
     }

@@ -41,10 +41,9 @@ struct Dockerfile {
     private static let maxValueLength = 4096
     /// The folders that nearly every base image has (Filesystem Hierarchy Standard).
     private static let systemFolders = [
-        "/bin", "/etc", "/home", "/lib", "/mnt", "/opt", "/root", "/run", "/sbin", "/srv", "/tmp", "/usr/bin",
-        "/usr/lib",
+        "/bin", "/etc", "/home", "/lib", "/mnt", "/opt", "/root", "/run", "/sbin", "/srv", "/tmp",
+        "/usr/bin", "/usr/lib", "/usr/sbin", "/usr/share", "/usr/src", "/var/lib", "/var/log", "/var/tmp",
         "/usr/local/bin", "/usr/local/etc", "/usr/local/lib", "/usr/local/sbin", "/usr/local/share", "/usr/local/src",
-        "/usr/sbin", "/usr/share", "/usr/src", "/var/lib", "/var/log", "/var/tmp",
     ]
     /// The options of COPY and ADD that are translated, or that change nothing for a node.
     private static let knownOptions = ["--chown", "--from", "--link"]

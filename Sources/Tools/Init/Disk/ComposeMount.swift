@@ -82,8 +82,10 @@ struct ComposeMount {
             guard other.target == target, let otherPath = other.path(in: source) else { return false }
             return otherPath != path && NumberedText(otherPath).literals == NumberedText(path).literals
         }
-        return source.isInProject(path) && source.exists(path) && !isNumbered
-            && !file.dataFolders.contains { path.isWithin($0) || $0.isWithin(path) }
+        let isWritten =
+            file.dataFolders.contains(where: path.isWithin)
+            || file.volumes.contains { !$0.isReadOnly && $0.path(in: source)?.isWithin(path) == true }
+        return source.isInProject(path) && source.exists(path) && !isNumbered && !isWritten
     }
 
     /// Guesses whether a bind mount is meant for data, and not for the user's code or settings.

@@ -84,8 +84,8 @@ struct ContainerDisk {
         }
     }
 
-    /// Whether a node has a link to a bind mount in its own folder, or a copy of it. A program may reach a mount below the root by
-    /// a relative path that we cannot see, and a link to a data folder makes the supervisor create that folder.
+    /// Whether a node's own folder has a link to a bind mount, or a copy of it. A program may reach a mount below the root
+    /// by a relative path that we cannot see, and a link to a data folder makes the supervisor create that folder.
     func isLinked(_ mount: ComposeMount) -> Bool {
         let isInOtherMount = mounts.contains { $0.boundPath != nil && mount.target.isBelow($0.target) }
         let isNeeded = mount.holdsData || mount.isCopied || isInRoot(mount.target) || isInHome(mount.target)

@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Supervision
 
 @testable import WireModel
 
@@ -53,7 +54,7 @@ private func relay(
     for nth in 2...3 { traps.arm(Trap(id: nth, nth: nth, deliversHalf: nth == 2)) }
     var now = Instant.origin
     var heard: [[UInt8]] = [[], []]
-    let links = [LinkDirection(from: "node-1", to: "node-2"), LinkDirection(from: "node-2", to: "node-1")]
+    let links = [LinkDirection(from: NodeName(1), to: NodeName(2)), LinkDirection(from: NodeName(2), to: NodeName(1))]
 
     func say(_ piece: [UInt8], _ index: Int) {
         var piece = piece

@@ -1,4 +1,5 @@
 import Basics
+import Supervision
 
 @testable import ClusterConfig
 
@@ -23,9 +24,9 @@ private let values = {
     var list = NodeList()
     list.each = "{{{{port}}\"\\\u{1}\n{{port.client}}"
     plan.lists = ["odd": list]
-    var odd = plan.node(1)
+    var odd = plan.node(.first)
     odd.address = "\"\\\u{1}{{port}}"
-    return plan.node(2).values(among: [odd, plan.node(2)])
+    return plan.node(NodeName(2)).values(among: [odd, plan.node(NodeName(2))])
 }()
 
 private func render(_ text: String) -> Result<[UInt8], TemplateError> {

@@ -122,6 +122,17 @@ def test_the_comments_make_the_secret_and_let_a_job_change(new_cluster, kubectl,
     assert "job.batch/migrate-1 created" in apply(kubectl, second).stdout
 
 
+def test_a_job_with_once_is_created_only_by_the_command_in_the_comment(new_cluster, kubectl):
+    kubectl("create", "namespace", "seeds").check_returncode()
+    cluster = new_cluster("template: none\nroles: {seed: {job: once, command: [load]}}")
+    first, second = (cluster.do("export", "kubernetes", "--namespace", "seeds", "--image", image) for image in ("a:1", "a:2"))
+    apply(kubectl, first).check_returncode()
+    assert kubectl("get", "jobs", "--namespace", "seeds", "--output", "name").stdout == ""
+    [command] = [line.split()[2:] for line in first.splitlines() if line.startswith("#   kubectl create job")]
+    assert kubectl(*command).stdout == "job.batch/seed-1 created\n"
+    apply(kubectl, second).check_returncode()
+
+
 def test_the_server_refuses_a_misspelt_field(new_cluster, kubectl):
     text = new_cluster(base_port=4000).do("export", "kubernetes")
     assert 'unknown field "spec.replica"' in apply(kubectl, text.replace("replicas:", "replica:")).stderr

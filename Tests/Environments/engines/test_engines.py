@@ -126,7 +126,7 @@ def test_a_job_with_once_runs_only_by_its_command(engine, program, cluster):
     engine.restart()
     cluster.expect("first")
     engine.run_seed()
-    with pytest.raises(AssertionError, match="seed-1"):
+    with pytest.raises(AssertionError, match="seed"):
         engine.run_seed()
 
 

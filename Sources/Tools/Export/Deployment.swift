@@ -121,7 +121,7 @@ struct ExportedNode: Equatable, Sendable {
     var runsUsersCode: Bool { settings.runsUsersCode }
     var isPublic: Bool { settings.isPublic }
     var isJob: Bool { settings.isJob }
-    /// Whether only a command of the user starts the node. A job with `job: once` may overwrite data, and no engine can
+    /// Whether the user has to start the node by hand. A job with `job: once` may overwrite data, and no engine can
     /// tell whether the database already has some.
     var isSwitchedOff: Bool { settings.job == .once }
     var lifecycle: LifecyclePolicy { settings.lifecycle }

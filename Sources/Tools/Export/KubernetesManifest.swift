@@ -279,7 +279,7 @@ struct KubernetesManifest {
             + jobs.commented(
                 "Kubernetes refuses to change a Job. Delete it before you apply a change, which runs it again:"
             )
-            + manualJobs + forwards.commented("A published port is open at your loopback while its command runs:")
+            + manualJobs + forwards.commented("To reach a published port at localhost, keep its command running:")
     }
 
     private var secretCommands: String {

@@ -234,8 +234,10 @@ struct SystemdUnits {
         return node.folderScript?.command(running: command) ?? absolute(command, of: node)
     }
 
-    /// Returns the words that make a job retry within one start. With `Restart`, the first failure would also fail the
-    /// units that require the job, and a later success would not start them (systemd's issue 18856).
+    /// Returns a shell loop that retries a failed job, to be put before the job's command.
+    ///
+    /// `Restart=on-failure` cannot be used. systemd cancels the start of dependent units at the first failure, and does
+    /// not start them when a retry succeeds (systemd issue 18856).
     private func retryLoop(of node: ExportedNode) -> [String] {
         let retries = node.settings.retriesOfJob
         guard node.isJob, retries > 0 else { return [] }

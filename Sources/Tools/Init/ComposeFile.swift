@@ -114,7 +114,7 @@ struct ComposeFile {
         mounts.compactMap(\.boundPath).distinct.filter { !source.exists($0) && !File.looksLikeFile($0) }
     }
 
-    /// Returns whether `docker compose down --volumes` keeps a volume. The older form of the key is a mapping with a name.
+    /// Returns whether a volume is declared with `external: true` or `external: {name: …}`. Compose never deletes it.
     func isExternal(volume name: String) -> Bool {
         declaredVolumes?[name]?["external"].map { flag($0) != false } ?? false
     }

@@ -52,7 +52,7 @@ package enum TemplateEntry: Hashable, Sendable {
     /// `none:TARGET` makes a folder. Like a volume, it gets the files of earlier entries only when the node is created.
     case emptyFolder(target: String)
     /// `!PATTERN` leaves files out of the earlier copies. If it names a `.dockerignore`, that file has the patterns.
-    /// They begin at the file's folder, or at the folder behind a colon.
+    /// They are relative to the file's folder, unless another folder follows after a colon.
     case exclusion(pattern: String)
 
     /// Returns nil if the text has none of the four forms, or if its target lies outside the node's folder.
@@ -85,8 +85,8 @@ package enum TemplateEntry: Hashable, Sendable {
         }
     }
 
-    /// Returns whether a source with wildcards stands for one file, as in `target/*.jar:app.jar`. It does if the target
-    /// has the same extension. Any other target is a folder for all matches.
+    /// Returns whether the target of a wildcard is a file, as in `target/*.jar:app.jar`, and not a folder. The target
+    /// is a file if it has the same extension as the source.
     package static func isOneFile(_ source: String, copiedTo target: String) -> Bool {
         let ending = source.split(separator: ".", omittingEmptySubsequences: false).dropFirst().last ?? ""
         return !ending.isEmpty && !ending.contains("/") && target.hasSuffix(".\(ending)")

@@ -299,7 +299,7 @@ extension NodeSettings {
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
     package func values(among nodes: [NodeSettings]) -> TemplateValues {
-        // This runs for each node, and the known peers are usually the first nodes. So the others are not looked at.
+        // The search is lazy because it runs once for each node, and usually ends within the first three nodes.
         let reachable = nodes.lazy.filter(\.canBeKnownPeer).map(\.name)
         return TemplateValues(node: self, nodes: nodes, known: mesh.knownNodes(of: name, reachable: reachable))
     }

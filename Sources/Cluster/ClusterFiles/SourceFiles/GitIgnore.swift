@@ -58,8 +58,7 @@ struct GitIgnore {
     /// Whether the parts of a path match those of a pattern, in which `**` stands for any number of folders.
     static func matches(_ glob: ArraySlice<Substring>, _ parts: ArraySlice<Substring>) -> Bool {
         var (glob, parts) = (glob, parts)
-        // After a mismatch, only the latest `**` has to take one more part. Trying the earlier ones too would take
-        // exponential time, and could find nothing new.
+        // On a mismatch, backtrack only to the most recent `**`. That finds every match, and avoids exponential time.
         var afterStars: (glob: ArraySlice<Substring>, parts: ArraySlice<Substring>)?
         while let part = parts.first {
             let pattern = glob.popFirst()

@@ -12,8 +12,9 @@ package struct DockerIgnore {
     private let context: String
     private var rules: [(pattern: DockerPattern, isException: Bool)] = []
 
-    /// Reads the file that an exclusion of a template names, as `FILE` or as `FILE:CONTEXT`. The context is the file's
-    /// folder by default. A missing file has no patterns. Returns nil if the exclusion is a pattern itself.
+    /// Reads the ignore file of the template entry `"!FILE"` or `"!FILE:CONTEXT"`. Returns nil for any other exclusion.
+    ///
+    /// The patterns are relative to CONTEXT, which defaults to the folder of FILE. A missing file has no patterns.
     init?(namedBy exclusion: String, in layout: Layout) throws(SystemCallError) {
         guard let (file, context) = Self.paths(in: exclusion) else { return nil }
         let path = File.normalised(layout.path(of: file))

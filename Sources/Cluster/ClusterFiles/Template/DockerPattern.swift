@@ -1,6 +1,6 @@
 /// One pattern of a `.dockerignore`, with the meaning that it has in Docker's library moby/patternmatcher.
 ///
-/// A match follows all alternatives at once, so its time is at most the product of both lengths.
+/// Matching does not backtrack. It takes O(pattern length × path length), however many wildcards the pattern has.
 struct DockerPattern {
     private enum Step {
         case literal(Unicode.Scalar)
@@ -84,7 +84,7 @@ struct DockerPattern {
         }
     }
 
-    /// Adds the later positions that a wildcard reaches, which depends on the position and the character before each.
+    /// Adds to `ends` each later position at which a wildcard can stop matching.
     private static func extend(
         _ ends: inout [Int],
         in path: [Unicode.Scalar],

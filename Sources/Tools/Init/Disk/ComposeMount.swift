@@ -14,7 +14,8 @@ struct ComposeMount {
         case inHomeFolder
     }
 
-    /// The folder beside cluster.yaml for the mounts that belong neither into a node's folder nor to the project's files.
+    /// The folder beside cluster.yaml that holds shared and external volumes, and replaces missing bind mounts outside
+    /// the project.
     static let folderOfVolumes = "volumes"
     private static let systemFolders = ["/dev", "/etc", "/lib", "/proc", "/run", "/sys", "/usr", "/var/run"]
     /// Servers keep their data below these folders of a container, together with settings that they write themselves.
@@ -27,7 +28,7 @@ struct ComposeMount {
     private(set) var holdsData = false
     /// Whether this is a bind mount of one file that the program probably stores data in.
     private(set) var isDataFile = false
-    /// Whether each node gets a copy of a read-only mount, so that it cannot change the user's files.
+    /// Whether this is a read-only mount that is copied into each node. A link would let the node change the original.
     private(set) var isCopied = false
     /// The beginning of a sentence that says why the mount became a folder in ``folderOfVolumes``; nil for other mounts.
     private(set) var reasonForOwnFolder: String?
@@ -58,7 +59,7 @@ struct ComposeMount {
             if NodeName(text: String(source.rebased(path).prefix { $0 != "/" })) != nil {
                 content = .volume(outlastsDown: true)
             } else if !source.isInProject(path), !source.exists(path), !File.looksLikeFile(path) {
-                // Normalising from the root drops the `..` at the beginning.
+                // `../data` becomes `volumes/data`, and `/srv/data` becomes `volumes/srv/data`.
                 content = .bound(volumes + File.normalised("/\(source.rebased(path))"))
                 holdsData = true
                 reasonForOwnFolder = "this folder does not exist, and lies outside your project. The nodes get"

@@ -57,7 +57,7 @@ extension ComposeRole {
 
     /// Gives a built service a home folder in its node's folder. Otherwise all nodes would write to that of the user.
     private mutating func addHome() {
-        // The draft cannot rewrite a variable in a file, and has a gap for it.
+        // If an `env_file` sets HOME, the draft leaves that value as it is.
         guard buildContext != nil, variablesOfFiles["HOME"] == nil else { return }
         let written = environment["HOME"].map { $0.value ?? "" } ?? dockerfile.environment["HOME"] ?? dockerfile.home
         guard written.hasPrefix("/"), written != "/", !written.contains("$") else { return }

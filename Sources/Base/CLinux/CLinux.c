@@ -92,6 +92,8 @@ ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes) {
 
 int linux_open_unnamed(const char *folder) { return open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600); }
 
+int linux_sync_file_system(int file) { return syncfs(file); }
+
 ssize_t linux_send_file(int source, int target, size_t bytes) {
     return sendfile(target, source, NULL, bytes);
 }

@@ -94,6 +94,9 @@ off_t linux_next_data(int file, off_t offset);
 /// copy_file_range(2) from an offset to the target's own position.
 ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes);
 
+/// syncfs(2).
+int linux_sync_file_system(int file);
+
 /// sendfile(2) between the positions of two files.
 ssize_t linux_send_file(int source, int target, size_t bytes);
 

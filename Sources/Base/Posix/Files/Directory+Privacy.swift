@@ -17,13 +17,15 @@ extension Directory {
     ///
     /// - Throws: EOPNOTSUPP if the file system has no ACLs.
     package static func hideNewFiles(in path: String) throws(SystemCallError) {
-        _ = try systemCall("lsetxattr", path) { lsetxattr(path, defaultList, onlyOwnerReads, onlyOwnerReads.count, 0) }
+        _ = try systemCall("lsetxattr", path) {
+            lsetxattr(path.systemPath, defaultList, onlyOwnerReads, onlyOwnerReads.count, 0)
+        }
     }
 
     /// Returns whether ``hideNewFiles(in:)`` would change anything.
     package static func couldHideNewFiles(in path: String) -> Bool {
         var list = [UInt8](repeating: 0, count: onlyOwnerReads.count)
-        guard lgetxattr(path, defaultList, &list, list.count) >= 0 else { return errno != EOPNOTSUPP }
+        guard lgetxattr(path.systemPath, defaultList, &list, list.count) >= 0 else { return errno != EOPNOTSUPP }
         return list != onlyOwnerReads
     }
 }
@@ -31,6 +33,6 @@ extension Directory {
 extension File {
     /// Sets the permissions of a file or folder, and fails for a symbolic link.
     package static func setMode(ofEntry path: String, to mode: UInt32) throws(SystemCallError) {
-        _ = try systemCall("chmod", path) { fchmodat(AT_FDCWD, path, mode, AT_SYMLINK_NOFOLLOW) }
+        _ = try systemCall("chmod", path) { fchmodat(AT_FDCWD, path.systemPath, mode, AT_SYMLINK_NOFOLLOW) }
     }
 }

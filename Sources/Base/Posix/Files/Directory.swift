@@ -7,18 +7,16 @@ package enum Directory {
     ///
     /// - Throws: EEXIST if the name is taken.
     package static func create(_ path: String, mode: UInt32 = 0o755) throws(SystemCallError) {
-        _ = try systemCall("mkdir", path) { mkdir(path, mode) }
+        _ = try systemCall("mkdir", path) { mkdir(path.systemPath, mode) }
     }
 
     /// Creates the folders that are missing on the way to a file.
     package static func createParents(of path: String) throws(SystemCallError) {
-        guard let slash = path.lastIndex(of: "/") else { return }
-        var parent = path[..<slash]
-        while parent.last == "/" { parent.removeLast() }
-        guard !parent.isEmpty, try FileInfo.ifExists(at: String(parent)) == nil else { return }
-        try createParents(of: String(parent))
+        let parent = File.split(path).folder.droppingFinalSlashes
+        guard parent != ".", try FileInfo.ifExists(at: parent) == nil else { return }
+        try createParents(of: parent)
         do {
-            try create(String(parent))
+            try create(parent)
         } catch {
             // Another process may have been faster.
             guard error.isExistingPath else { throw error }
@@ -32,14 +30,14 @@ package enum Directory {
 
     /// Returns the names in a folder, sorted, without `.` and `..`.
     package static func list(_ path: String) throws(SystemCallError) -> [String] {
-        try names(in: File.open(path, .folder), path: path).map(\.text).sorted()
+        try names(in: File.open(path, .folder), path: path).sorted()
     }
 
     /// Returns the absolute path of an existing file, without symbolic links and dots.
     ///
-    /// - Throws: EILSEQ if that path is not UTF-8, because no `String` could name the file.
+    /// - Throws: EILSEQ if that path is not UTF-8, because it could not be passed to a program.
     package static func canonicalPath(_ path: String) throws(SystemCallError) -> String {
-        guard let resolved = realpath(path, nil) else { throw SystemCallError("realpath", path) }
+        guard let resolved = realpath(path.systemPath, nil) else { throw SystemCallError("realpath", path) }
         defer { free(resolved) }
         guard let text = String(validatingCString: resolved) else {
             throw SystemCallError("realpath", String(cString: resolved), code: EILSEQ)
@@ -67,7 +65,7 @@ package enum Directory {
 
     /// Gives the owner of a folder the right to change it. Does nothing to a link, or to a folder of another user.
     package static func makeWritable(_ path: String) {
-        makeWritable(path, in: AT_FDCWD)
+        makeWritable(path.systemPath, in: AT_FDCWD)
     }
 
     fileprivate static func makeWritable(_ name: UnsafePointer<CChar>, in parent: Int32) {
@@ -83,7 +81,7 @@ package enum Directory {
     ///
     /// - Throws: EEXIST if the name is taken.
     package static func createLink(_ path: String, to target: String) throws(SystemCallError) {
-        _ = try systemCall("symlink", path) { symlink(target, path) }
+        _ = try systemCall("symlink", path) { symlink(target.systemPath, path.systemPath) }
     }
 
     /// Returns the target of a symbolic link as the link has it.
@@ -92,14 +90,14 @@ package enum Directory {
         let count = try systemCall("readlink", path) {
             bytes.withUnsafeMutableBytes { buffer in
                 guard let start = buffer.baseAddress else { return -1 }
-                return readlink(path, start.assumingMemoryBound(to: CChar.self), buffer.count)
+                return readlink(path.systemPath, start.assumingMemoryBound(to: CChar.self), buffer.count)
             }
         }
-        return String(decoding: bytes[..<count], as: UTF8.self)
+        return String(systemPath: bytes[..<count])
     }
 
     /// Returns the names in an open folder, in the order of the file system, and closes the folder.
-    static func names(in folder: consuming FileDescriptor, path: String) throws(SystemCallError) -> [FileName] {
+    static func names(in folder: consuming FileDescriptor, path: String) throws(SystemCallError) -> [String] {
         let number = folder.take()
         guard let stream = fdopendir(number) else {
             let error = SystemCallError("fdopendir", path)
@@ -107,30 +105,15 @@ package enum Directory {
             throw error
         }
         defer { closedir(stream) }
-        var names: [FileName] = []
+        var names: [String] = []
         while true {
             errno = 0
             guard let entry = readdir(stream) else { break }
-            let name = withUnsafeBytes(of: &entry.pointee.d_name) { FileName($0.prefix { $0 != 0 }) }
-            if name.text != ".", name.text != ".." { names.append(name) }
+            let name = withUnsafeBytes(of: &entry.pointee.d_name) { String(systemPath: $0.prefix { $0 != 0 }) }
+            if name != ".", name != ".." { names.append(name) }
         }
         if errno != 0 { throw SystemCallError("readdir", path) }
         return names
-    }
-}
-
-/// A name as the file system has it: any bytes but zero and the slash, and not always UTF-8.
-struct FileName {
-    /// The name as a C string, for system calls.
-    let characters: [CChar]
-
-    init(_ bytes: some Sequence<UInt8>) {
-        characters = bytes.map(CChar.init(bitPattern:)) + [0]
-    }
-
-    /// The name for messages and comparisons; bytes that are not UTF-8 are replaced.
-    var text: String {
-        characters.withUnsafeBytes { String(decoding: UnsafeRawBufferPointer(rebasing: $0.dropLast()), as: UTF8.self) }
     }
 }
 
@@ -157,7 +140,7 @@ package enum Tree {
             throw .mounted(at: mount)
         }
         let parent = try File.open(parentPath, .folder)
-        try deleteFolder(name, in: parent.rawValue, path: path, level: 0, last: last)
+        try deleteFolder(name.systemPath, in: parent.rawValue, path: path, level: 0, last: last)
         return true
     }
 
@@ -166,7 +149,7 @@ package enum Tree {
         Directory.makeWritable(path)
         let (parentPath, name) = File.split(path)
         let parent = try File.open(parentPath, .folder)
-        let folder = try openFolder(name, in: parent.rawValue, path: path)
+        let folder = try openFolder(name.systemPath, in: parent.rawValue, path: path)
         _ = consume parent
         try deleteContent(of: folder, path: path, level: 0, last: nil, except: stays)
     }
@@ -174,6 +157,13 @@ package enum Tree {
     /// Deletes whatever has this path: a folder with everything under it, a file or a link.
     package static func deleteAny(_ path: String) throws(SystemCallError) {
         if try FileInfo.ifExists(at: path)?.kind == .folder { try delete(path) } else { try File.remove(path) }
+    }
+
+    /// Deletes a folder and the folders under it, as far as they contain no files. Does nothing to a file or a link.
+    package static func deleteEmptyFolders(at path: String) throws(SystemCallError) {
+        guard try FileInfo.ifExists(at: path)?.kind == .folder else { return }
+        for name in try Directory.list(path) { try deleteEmptyFolders(at: "\(path)/\(name)") }
+        _ = try systemCall("rmdir", path) { rmdir(path.systemPath) == 0 || errno == ENOTEMPTY ? 0 : -1 }
     }
 
     /// Waits until a folder and everything under it is on the disk. Files that vanish meanwhile are passed over.
@@ -217,16 +207,16 @@ package enum Tree {
         // Reading names moves the position of an open folder and closes it, so they are read through another
         // descriptor.
         var names = try Directory.names(in: openFolder(".", in: number, path: path), path: path)
-        if let last, let index = names.firstIndex(where: { $0.text == last }) { names.append(names.remove(at: index)) }
-        for name in names where !stays(name.text) {
+        if let last, let index = names.firstIndex(of: last) { names.append(names.remove(at: index)) }
+        for name in names where !stays(name) {
             // unlinkat fails with EISDIR for a folder. Asking lstat first would leave a gap between question and
             // deletion.
-            if unlinkat(number, name.characters, 0) == 0 || errno == ENOENT { continue }
+            if unlinkat(number, name.systemPath, 0) == 0 || errno == ENOENT { continue }
             let code = errno
-            let child = "\(path)/\(name.text)"
+            let child = "\(path)/\(name)"
             if code == EBUSY { throw .mounted(at: child) }
             guard code == EISDIR else { throw SystemCallError("unlink", child, code: code) }
-            try deleteFolder(name.characters, in: number, path: child, level: level + 1)
+            try deleteFolder(name.systemPath, in: number, path: child, level: level + 1)
         }
     }
 
@@ -296,7 +286,7 @@ extension String {
     }
 
     /// Whether this path lies below the folder, and is not the folder itself.
-    package func isBelow(_ folder: String) -> Bool { self != folder && isWithin(folder) }
+    package func isBelow(_ folder: String) -> Bool { utf8.count > folder.utf8.count && isWithin(folder) }
 
     /// `a/b//` as `a/b`; `/` stays.
     fileprivate var droppingFinalSlashes: String {

@@ -7,7 +7,7 @@ extension File {
     private static var keepsOwners: Bool { geteuid() == 0 }
 
     package static func setMode(of path: String, to mode: UInt32) throws(SystemCallError) {
-        _ = try systemCall("chmod", path) { chmod(path, mode) }
+        _ = try systemCall("chmod", path) { chmod(path.systemPath, mode) }
     }
 
     /// Copies a regular file with its permissions and its time, by which compilers know that their caches are still valid.
@@ -34,15 +34,15 @@ extension File {
 
     /// Gives a file a second name, or copies it if its file system cannot do that.
     package static func share(_ path: String, as target: String) throws(SystemCallError) {
-        if link(path, target) != 0 { try copy(path, to: target) }
+        if link(path.systemPath, target.systemPath) != 0 { try copy(path, to: target) }
     }
 
     /// Gives a file or a folder the permissions and the time of another one.
     package static func setMetadata(of path: String, like info: FileInfo) throws(SystemCallError) {
         let milliseconds = Int(max(0, info.modifiedMilliseconds))
         let time = timespec(tv_sec: milliseconds / 1_000, tv_nsec: milliseconds % 1_000 * 1_000_000)
-        if keepsOwners { _ = lchown(path, info.uid, info.gid) }
+        if keepsOwners { _ = lchown(path.systemPath, info.uid, info.gid) }
         try setMode(of: path, to: info.mode)
-        _ = try systemCall("utimensat", path) { utimensat(AT_FDCWD, path, [time, time], 0) }
+        _ = try systemCall("utimensat", path) { utimensat(AT_FDCWD, path.systemPath, [time, time], 0) }
     }
 }

@@ -46,7 +46,7 @@ package enum File {
         let flags = access.flags
         let file: FileDescriptor
         do {
-            file = FileDescriptor(owning: try systemCall("open", path) { Glibc.open(path, flags, mode) })
+            file = FileDescriptor(owning: try systemCall("open", path) { Glibc.open(path.systemPath, flags, mode) })
         } catch let error where error.code == ELOOP && flags & O_NOFOLLOW != 0 {
             throw error.about("\(path), which is a symbolic link but must not be one")
         }
@@ -101,7 +101,7 @@ package enum File {
     @discardableResult
     package static func remove(_ path: String) throws(SystemCallError) -> Bool {
         do {
-            _ = try systemCall("unlink", path) { unlink(path) }
+            _ = try systemCall("unlink", path) { unlink(path.systemPath) }
             return true
         } catch let error where error.code == ENOENT {
             return false
@@ -110,7 +110,7 @@ package enum File {
 
     /// Renames a file within its file system, and atomically replaces any file that has the new name.
     package static func rename(_ path: String, to newPath: String) throws(SystemCallError) {
-        _ = try systemCall("rename", "\(path) to \(newPath)") { Glibc.rename(path, newPath) }
+        _ = try systemCall("rename", "\(path) to \(newPath)") { Glibc.rename(path.systemPath, newPath.systemPath) }
     }
 }
 
@@ -151,7 +151,7 @@ extension File {
             try write(bytes, to: temporary, mode: mode, isDurable: isDurable)
             try rename(temporary, to: path)
         } catch {
-            _ = unlink(temporary)
+            _ = unlink(temporary.systemPath)
             throw error.about(path)
         }
         if isDurable { try open(folder, .folder).synchronise() }
@@ -202,9 +202,9 @@ extension File {
 
     /// Splits a path into its folder and the name in it.
     package static func split(_ path: String) -> (folder: String, name: String) {
-        guard let slash = path.lastIndex(of: "/") else { return (".", path) }
+        guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return (".", path) }
         let folder = path[..<slash]
-        return (folder.isEmpty ? "/" : String(folder), String(path[path.index(after: slash)...]))
+        return (folder.isEmpty ? "/" : String(folder), String(path[path.utf8.index(after: slash)...]))
     }
 }
 
@@ -234,7 +234,7 @@ package struct FileInfo: Equatable, Sendable {
 
     /// The last change of the content or the metadata. No program can set it back, so two values of this type also differ
     /// after an edit that has kept the size and the time, as `cp -p` may.
-    private let changedNanoseconds: Int64
+    package let changedNanoseconds: Int64
     package var changedMilliseconds: Int64 { changedNanoseconds / 1_000_000 }
 
     /// Whether the file has no name any more, and is only open.
@@ -265,9 +265,9 @@ package struct FileInfo: Equatable, Sendable {
     package init(at path: String, followingLinks: Bool = false) throws(SystemCallError) {
         var status = stat()
         if followingLinks {
-            _ = try systemCall("stat", path) { stat(path, &status) }
+            _ = try systemCall("stat", path) { stat(path.systemPath, &status) }
         } else {
-            _ = try systemCall("lstat", path) { lstat(path, &status) }
+            _ = try systemCall("lstat", path) { lstat(path.systemPath, &status) }
         }
         self.init(status)
     }
@@ -284,12 +284,13 @@ package struct FileInfo: Equatable, Sendable {
         }
     }
 
+    /// Returns the metadata of the file that a path leads to; nil if that is missing or out of reach.
+    package static func ofTarget(at path: String) -> FileInfo? { try? FileInfo(at: path, followingLinks: true) }
+
     /// Returns a file's ctime in milliseconds since 1970; nil if the file does not exist. A write, a rename and a chmod
     /// all update the ctime. Unlike the mtime, `cp -p` and `tar` cannot set it to an earlier time.
     package static func changeMilliseconds(of path: String, followingLinks: Bool = true) -> Int64? {
-        var status = stat()
-        guard (followingLinks ? stat(path, &status) : lstat(path, &status)) == 0 else { return nil }
-        return Int64(status.st_ctim.tv_sec) * 1_000 + Int64(status.st_ctim.tv_nsec) / 1_000_000
+        (try? FileInfo(at: path, followingLinks: followingLinks))?.changedMilliseconds
     }
 
     /// Returns when a file was made, in milliseconds since 1970; nil if its file system does not tell.

@@ -68,6 +68,11 @@ extension FileDescriptor {
         _ = try systemCall("fsync", "descriptor \(rawValue)") { fsync(rawValue) }
     }
 
+    /// Waits until all files of this file's file system are on the disk. For many files, that is faster than one by one.
+    package func synchroniseFileSystem() throws(SystemCallError) {
+        _ = try systemCall("syncfs", "descriptor \(rawValue)") { linux_sync_file_system(rawValue) }
+    }
+
     private static func all(
         of bytes: UnsafeRawBufferPointer,
         _ name: StaticString,

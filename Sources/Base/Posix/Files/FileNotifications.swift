@@ -81,7 +81,7 @@ package final class FileNotifications {
         guard compared[path] == nil else { return }
         guard let watch = notifications?.rawValue else { return try compare(path, kinds) }
         do {
-            let number = try systemCall("inotify_add_watch", path) { inotify_add_watch(watch, path, kinds) }
+            let number = try systemCall("inotify_add_watch", path) { inotify_add_watch(watch, path.systemPath, kinds) }
             paths[number] = path
         } catch let error where error.code == ENOENT {
             return

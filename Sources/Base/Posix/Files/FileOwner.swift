@@ -31,11 +31,11 @@ package struct FileOwner: Equatable, Sendable {
     ) throws(SystemCallError) {
         let (folder, name) = File.split(path)
         let parent = try File.open(folder, .folder)
-        try take(FileName(name.utf8), in: parent, path: path, level: 0, isWanted, report)
+        try take(name, in: parent, path: path, level: 0, isWanted, report)
     }
 
     private func take(
-        _ name: FileName,
+        _ name: String,
         in parent: borrowing FileDescriptor,
         path: String,
         level: Int,
@@ -44,20 +44,20 @@ package struct FileOwner: Equatable, Sendable {
     ) throws(SystemCallError) {
         let folder = parent.rawValue
         var status = stat()
-        _ = try systemCall("lstat", path) { fstatat(folder, name.characters, &status, AT_SYMLINK_NOFOLLOW) }
+        _ = try systemCall("lstat", path) { fstatat(folder, name.systemPath, &status, AT_SYMLINK_NOFOLLOW) }
         let isFolder = status.st_mode & S_IFMT == S_IFDIR
         guard isFolder || status.st_uid == 0 else { return }
         guard level <= Tree.maxDepth else { throw SystemCallError("open", path, code: ELOOP) }
         // The check and the change use one descriptor, so that nobody can swap the file between them.
         let number = try systemCall("open", path) {
             isFolder
-                ? linux_open_folder(folder, name.characters)
-                : openat(folder, name.characters, Self.pathOnly | O_NOFOLLOW | O_CLOEXEC)
+                ? linux_open_folder(folder, name.systemPath)
+                : openat(folder, name.systemPath, Self.pathOnly | O_NOFOLLOW | O_CLOEXEC)
         }
         let file = FileDescriptor(owning: number)
         for child in isFolder ? try Directory.names(in: file.duplicate(), path: path) : [] {
             do {
-                try take(child, in: file, path: "\(path)/\(child.text)", level: level + 1, isWanted, report)
+                try take(child, in: file, path: "\(path)/\(child)", level: level + 1, isWanted, report)
             } catch {
                 report(error)
             }

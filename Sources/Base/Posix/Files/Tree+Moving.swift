@@ -20,7 +20,7 @@ extension Tree {
         var pending = [path]
         while let next = pending.popLast() {
             var status = stat()
-            guard lstat(next, &status) == 0 else { continue }
+            guard lstat(next.systemPath, &status) == 0 else { continue }
             total += Int(status.st_blocks) * 512
             guard status.st_mode & S_IFMT == S_IFDIR, let names = try? Directory.list(next) else { continue }
             pending += names.map { "\(next)/\($0)" }

@@ -31,11 +31,8 @@ extension InterceptedCall {
     private static let keepSize: UInt64 = 1
 
     /// Returns what the call does to files; nil if it only reads one, or reserves space behind its end.
-    ///
-    /// - Parameter repairsNames: whether U+FFFD replaces the bytes of a path that are not UTF-8. Such a path cannot be
-    ///   opened, so by default it is an error.
-    package func fileEffect(repairsNames: Bool = false) throws(SystemCallError) -> FileEffect? {
-        func namedPath() throws(SystemCallError) -> String { try self.path(in: readOpening(), repairing: repairsNames) }
+    package func fileEffect() throws(SystemCallError) -> FileEffect? {
+        func namedPath() throws(SystemCallError) -> String { try self.path(in: readOpening()) }
         let path = "/proc/\(thread)/fd/\(descriptor)"
         let (_, second, third, fourth, _, _) = raw.arguments
         return switch withUnsafePointer(to: raw, linux_effect_on_files) {
@@ -46,7 +43,7 @@ extension InterceptedCall {
         case LINUX_FILE_RENAME: .rename(path: try namedPath())
         case LINUX_FILE_UNLINK: .unlink(path: try namedPath())
         case LINUX_FILE_MAKE_FOLDER: .makeFolder(path: try namedPath())
-        case LINUX_FILE_OPEN: try opening(repairsNames)
+        case LINUX_FILE_OPEN: try opening()
         case LINUX_FILE_TRUNCATE: .resize(path: path, bytes: Int(clamping: second), mayShrink: true)
         case LINUX_FILE_TRUNCATE_BY_NAME:
             .resize(path: try namedPath(), bytes: Int(clamping: second), mayShrink: true)
@@ -58,16 +55,16 @@ extension InterceptedCall {
         }
     }
 
-    /// Returns the path that a rename gives its file, with U+FFFD for bytes that are not UTF-8.
+    /// Returns the path that a rename gives its file.
     package func newPathOfRename() throws(SystemCallError) -> String {
-        try path(in: readOpening(ofNewName: true), repairing: true)
+        try path(in: readOpening(ofNewName: true))
     }
 
-    private func opening(_ repairsNames: Bool) throws(SystemCallError) -> FileEffect? {
+    private func opening() throws(SystemCallError) -> FileEffect? {
         let opening = try readOpening()
         guard opening.arguments.writes != 0 else { return nil }
         return .open(
-            path: try path(in: opening, repairing: repairsNames),
+            path: try path(in: opening),
             isSynchronous: opening.arguments.is_synchronous != 0,
             mayCreate: opening.arguments.creates != 0,
             truncates: opening.arguments.truncates != 0
@@ -85,12 +82,8 @@ extension InterceptedCall {
         return (arguments, path)
     }
 
-    private func path(in opening: Opening, repairing: Bool) throws(SystemCallError) -> String {
-        let bytes = opening.path.prefix { $0 != 0 }
-        var repaired: String { bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
-        guard var path = repairing ? repaired : String(validating: bytes, as: UTF8.self) else {
-            throw SystemCallError("open", "a path that is not UTF-8", code: EILSEQ)
-        }
+    private func path(in opening: Opening) throws(SystemCallError) -> String {
+        var path = opening.path.prefix { $0 != 0 }.withUnsafeBytes { String(systemPath: $0) }
         if !path.hasPrefix("/") {
             let folder = opening.arguments.folder == AT_FDCWD ? "cwd" : "fd/\(opening.arguments.folder)"
             path = Directory.path(of: path, in: try Directory.linkTarget("/proc/\(thread)/\(folder)"))

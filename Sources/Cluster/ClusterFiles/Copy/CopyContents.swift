@@ -200,7 +200,7 @@ package struct CopyContents: Sendable {
         case .special: return
         case .symbolicLink: addLink(path)
         case .regular:
-            let isCopied = info.sizeInBytes <= budget.bytes && budget.entries > 0 && access(path, R_OK) == 0
+            let isCopied = info.sizeInBytes <= budget.bytes && budget.entries > 0 && access(path.systemPath, R_OK) == 0
             let wouldNotRun = !room.allowsPrograms && (info.mode & 0o111 != 0 || path.hasSuffix(".so"))
             if isCopied, !wouldNotRun { items.append((path, .file)) } else { link(path) }
         case .folder:

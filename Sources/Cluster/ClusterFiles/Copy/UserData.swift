@@ -30,7 +30,7 @@ struct UserData: Sendable {
 
     /// Whether a canonical path is a file or folder with data. The cluster's directory and those above it are not.
     func contains(_ path: String) -> Bool {
-        guard let info = try? FileInfo(at: path), access(path, W_OK) == 0, !directory.isWithin(path),
+        guard let info = try? FileInfo(at: path), access(path.systemPath, W_OK) == 0, !directory.isWithin(path),
             !sharedFolders.contains(path), !Self.systemFolders.contains(where: path.isWithin)
         else { return false }
         return info.kind == .folder || info.kind == .regular && !FileKind.isCode(path, mode: info.mode)

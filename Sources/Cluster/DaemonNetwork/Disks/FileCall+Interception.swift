@@ -24,16 +24,11 @@ extension FileCall {
     }
 
     private static func exists(_ path: String, followingLinks: Bool = false) throws(SystemCallError) -> Bool {
-        if try FileInfo.ifExists(at: path, followingLinks: followingLinks) != nil { return true }
-        // `stat` cannot find a name whose invalid UTF-8 bytes we have replaced with U+FFFD. `Directory.list` makes the
-        // same replacement, so we look for the name in the folder's listing.
-        let (folder, name) = File.split(path)
-        guard name.unicodeScalars.contains("\u{FFFD}") else { return false }
-        return try Directory.list(folder).contains(name)
+        try FileInfo.ifExists(at: path, followingLinks: followingLinks) != nil
     }
 
     private static func operation(of call: InterceptedCall) throws(SystemCallError) -> (Operation, path: String)? {
-        switch try call.fileEffect(repairsNames: true) {
+        switch try call.fileEffect() {
         case .sync(let path): return (.sync, Directory.resolved(path))
         case .resize(let path, _, mayShrink: true): return (.truncate, Directory.resolved(path))
         case .rename(let path): return try exists(path) ? (.rename, resolvingFolders(of: path)) : nil

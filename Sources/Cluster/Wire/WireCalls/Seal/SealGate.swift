@@ -105,7 +105,7 @@ final class SealGate {
     func notice(_ call: InterceptedCall, of actor: String) {
         let write: (path: String, kind: SealRefusal.Kind)
         // A call whose arguments cannot be read is going to fail.
-        switch try? call.fileEffect(repairsNames: true) {
+        switch try? call.fileEffect() {
         case .open(let path, _, let mayCreate, _): write = (path, mayCreate ? .newFile : .change)
         case .makeFolder(let path): write = (path, .newFolder)
         case .rename(let path), .unlink(let path): write = (path, .removal)

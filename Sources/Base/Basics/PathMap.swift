@@ -1,0 +1,38 @@
+/// A dictionary whose keys are paths, which are compared byte by byte.
+///
+/// To Swift, `é` and `e` with a combining accent are the same `String`. To Linux, they are the names of two files.
+package struct PathMap<Value>: Sequence {
+    private struct Key: Hashable {
+        let path: String
+
+        static func == (left: Key, right: Key) -> Bool { left.path.utf8.elementsEqual(right.path.utf8) }
+
+        func hash(into hasher: inout Hasher) {
+            var path = path
+            path.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
+        }
+    }
+
+    private var storage: [Key: Value] = [:]
+
+    package init() {}
+
+    package init(_ values: some Sequence<Value>, by path: (Value) -> String) {
+        for value in values { self[path(value)] = value }
+    }
+
+    package subscript(path: String) -> Value? {
+        get { storage[Key(path: path)] }
+        set { storage[Key(path: path)] = newValue }
+    }
+
+    package var isEmpty: Bool { storage.isEmpty }
+    package var paths: [String] { storage.keys.map(\.path) }
+
+    package func makeIterator() -> some IteratorProtocol<(path: String, value: Value)> {
+        storage.lazy.map { (path: $0.key.path, value: $0.value) }.makeIterator()
+    }
+}
+
+extension PathMap: Equatable where Value: Equatable {}
+extension PathMap: Sendable where Value: Sendable {}

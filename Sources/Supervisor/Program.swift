@@ -137,7 +137,7 @@ extension Verb {
 
     static let all: [Verb] =
         groups.flatMap(\.verbs) + [
-            .daemon, .rotateLog, .syncFolders, .copyOutput, .wire, .testInterception, .guardTerminal,
+            .daemon, .rotateLog, .syncFolders, .fillFolder, .copyOutput, .wire, .testInterception, .guardTerminal,
         ]
 
     /// Whether the verb starts from the user's files, also in a command of `run`.

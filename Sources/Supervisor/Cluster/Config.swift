@@ -50,15 +50,23 @@ enum Config {
         try invocation.console.write(text.utf8)
     }
 
-    /// Returns what `up` would refuse in each template. These are only warnings, because a build may yet make the files.
+    /// Returns what each template leaves out, and what `up` would refuse in it. These are only warnings, because a build
+    /// may yet make the files.
     private static func problemsOfTemplates(_ plan: ClusterPlan, _ layout: Layout) -> [String] {
         let nodes = plan.nodeNames.map(plan.node)
-        return nodes.filter { $0.role?.index ?? $0.name.number == 1 }.reduce(into: []) { problems, node in
+        let samples = nodes.filter { $0.role?.index ?? $0.name.number == 1 }
+        var problems: [String] = []
+        for template in samples.map(\.template).distinct {
             do throws(APIError) {
-                _ = try TemplateFolder.load(node.template, layout).render(node.values(among: nodes))
+                let folder = try TemplateFolder.load(template, layout)
+                problems += folder.listing?.omissions ?? []
+                for node in samples where node.template == template {
+                    _ = try folder.renderTexts(node.values(among: nodes))
+                }
             } catch {
-                if !problems.contains(error.message.plain) { problems.append(error.message.plain) }
+                problems.append(error.message.plain)
             }
         }
+        return problems.distinct
     }
 }

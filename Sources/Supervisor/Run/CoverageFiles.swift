@@ -77,9 +77,14 @@ struct CoverageFiles {
         let template = plan.node(name).template
         if let source = template.folder { return [(folder + "/", original.path(of: source) + "/")] }
         // If the list can no longer be read, the sources keep the name of the node's folder.
-        let parts = (try? TemplateListing(template.entries, in: original))?.parts ?? []
-        // The longest path comes first, because `lib` is also the beginning of `library`.
-        return parts.sorted(on: \.target.count, by: >).map { ("\(folder)/\($0.target)", $0.source) }
+        let sources = (try? TemplateListing(template, in: original))?.sources.filter { $0.key.hasSuffix(".py") } ?? [:]
+        // One pair serves all files of a subfolder. The longest path comes first, because it may begin with another.
+        let pairs = sources.map { path, source in
+            let (old, new) = (File.split("\(folder)/\(path)"), File.split(source))
+            return old.name == new.name && path.contains("/")
+                ? [old.folder + "/", new.folder + "/"] : ["\(folder)/\(path)", source]
+        }
+        return Set(pairs).sorted(on: \.[0].count, by: >).map { ($0[0], $0[1]) }
     }
 
     private func renameSources(in files: [String]) -> Bool {

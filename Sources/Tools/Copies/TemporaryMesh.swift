@@ -375,14 +375,18 @@ package struct TemporaryMesh {
             if !rendersPeers { knownPeers = ownKnownPeers }
         } else {
             let names = try reporting(Directory.list(source))
+            let files: [NodeFile]
             do {
-                try TemplateFolder.copy(name, user, to: target) { path in
-                    (rendersPeers ? path == Self.knownPeersFile : path.hasPrefix(Self.knownPeersFile))
-                        || NodeTemplate.isLog(path)
-                        || [NodeTemplate.idFile, NodeTemplate.filesRecord].contains(path)
-                }
+                files = try TemplateListing(.folder(name), in: user).sortedFiles
             } catch {
                 throw Failure(error)
+            }
+            for file in files {
+                let isPeers = rendersPeers ? file.path == Self.knownPeersFile : file.path.hasPrefix(Self.knownPeersFile)
+                let isOurs =
+                    NodeTemplate.isLog(file.path)
+                    || [NodeTemplate.idFile, NodeTemplate.filesRecord].contains(file.path)
+                if !isPeers, !isOurs { _ = try reporting(file.create(in: target)) }
             }
             if plan.original != nil, names.contains("transactions.json") {
                 switch purpose {

@@ -60,6 +60,7 @@ struct ComposeManifest {
             # The cluster "\(deployment.plan.name)" from cluster.yaml.
             \(deployment.runsOwnPrograms ? "# If your image has a USER, its folder /data has to belong to that user." : "")
             \(hasBuiltIn ? Self.secretCommands : "")
+            \(images.commentOnSupervisor(in: deployment).indented(0))
             \(commentOnVariables)
             # Start the nodes:
             #   docker compose up --detach

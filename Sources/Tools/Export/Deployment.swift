@@ -55,6 +55,9 @@ struct Deployment {
 
     var runsOwnPrograms: Bool { nodes.contains(where: \.runsUsersCode) }
 
+    /// Whether the nodes need the executable `supervisor`.
+    var copiesFiles: Bool { nodes.contains { $0.fillCommand?.copiesFiles == true } }
+
     /// The files of `env_file`, each once.
     var variableFiles: [VariableFile] { nodes.flatMap(\.variableFiles).distinct }
 
@@ -79,8 +82,8 @@ struct ProgramFiles {
     let shell: [String: String]
     /// The variables that the plan leaves to the target.
     let deferred: DeferredVariables
-    /// The templates that are folders. Only the variables in `.env` are exported.
-    var templates: [TemplatePlan: NodeTemplate] = [:]
+    /// The templates that are folders.
+    var templates: [TemplatePlan: TemplateFolder] = [:]
     /// The files of the templates that are lists.
     var listings: [TemplatePlan: TemplateListing] = [:]
     /// The files of `env_file`, by their paths in cluster.yaml.
@@ -107,7 +110,7 @@ struct ExportedNode: Equatable, Sendable {
     let directory: String?
     let variableFiles: [VariableFile]
     /// Nil unless the node's folder has to be filled at each start.
-    var folderScript: FolderScript?
+    var fillCommand: FillCommand?
     /// The names in the texts of any node that resolve to this one under `up`.
     var dialledNames: [String] = []
     /// The names of the files in ``Place/secrets`` that the node reads.
@@ -169,10 +172,10 @@ struct ExportedNode: Equatable, Sendable {
     /// Where an image has the built-in node.
     static let builtInPath = "/node-worker"
 
-    /// The working directory of the node's container; nil for that of the image, from which a script copies files.
+    /// The working directory of the node's container; nil for that of the image, from which it gets its files.
     var containerDirectory: String? {
-        guard let folderScript else { return directory ?? "/data" }
-        return folderScript.copiesFiles ? nil : "/data"
+        guard let fillCommand else { return directory ?? "/data" }
+        return fillCommand.copiesFiles ? nil : "/data"
     }
 
     /// The command of the node's container.
@@ -180,7 +183,7 @@ struct ExportedNode: Equatable, Sendable {
         let program = isBuiltIn ? [Self.builtInPath, "/data"] : command
         let first =
             hasShell ? FirstProcess.command(running: program, stoppedBy: lifecycle.stop.signal, isJob: isJob) : program
-        return folderScript?.command(running: first) ?? first
+        return fillCommand?.command(running: first) ?? first
     }
 
     /// The command that succeeds in the container once the node is ready; nil if the image may have none.

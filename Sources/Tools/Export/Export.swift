@@ -12,9 +12,9 @@ import YAML
 //     NodeExporter                    fills in each node's command and variables with the hosts and ports of a Place
 //     Deployment                      the resulting nodes, with notes on what the export leaves to the user (Omissions)
 //     TargetVariables                 the `${NAME}` that the target fills in; PodSecrets and SystemdVariables say how
-//     FolderScript                    gives a node the files of a template that is a list
+//     FillCommand                     has `supervisor` give a node the files of its template
 //     ExportTopic                     says for each setting and Engine whether it is exported, noted or refused
-//     KubernetesManifest              writes a StatefulSet or Jobs for each NodeSet; PodNames keeps their names stable
+//     KubernetesManifest              writes a StatefulSet or Jobs for each NodeSet; VolumeClaims keeps each on its volume
 //     ComposeManifest, SystemdUnits   write a service for each node
 
 extension Verb {
@@ -59,14 +59,11 @@ enum Export {
         value: "NAME",
         "the Kubernetes namespace (default: the current one)"
     )
-    static let main = CommandOption(
-        "main",
-        value: "NODE",
-        "for Kubernetes: choose which StatefulSet is named \"node\". "
-            + "Nodes with different settings go into separate StatefulSets. "
-            + "One is named \"node\", and the others get longer names. "
-            + "After you change the settings, a different set may get that name, which renames the pods. "
-            + "To prevent this, give a node that was in the set \"node\" before"
+    static let volumes = CommandOption(
+        "volumes",
+        value: "NAMES",
+        "for Kubernetes: the volumes of the deployment, as `kubectl get pvc --output name` prints them, or `none`. "
+            + "Each node keeps its volume. You need this if the nodes have different settings"
     )
     static let hosts = CommandOption(
         "hosts",
@@ -79,11 +76,11 @@ enum Export {
         "for systemd: write the unit files into this folder instead of printing them"
     )
 
-    static let options = [image, namespace, main, hosts, output]
+    static let options = [image, namespace, volumes, hosts, output]
 
     private static func options(of engine: Engine) -> [CommandOption] {
         switch engine {
-        case .kubernetes: [image, namespace, main]
+        case .kubernetes: [image, namespace, volumes]
         case .compose: [image]
         case .systemd: [hosts, output]
         }
@@ -128,13 +125,15 @@ enum Export {
         switch engine {
         case .kubernetes:
             let images = try NodeImages(plan, deferred, invocation)
-            let (namespace, main) = (try namespace(invocation), try main(invocation))
-            if main != nil, !plan.roles.isEmpty {
-                throw .usage("--main has no meaning with roles, which name the StatefulSets", of: invocation.verb)
-            }
-            // Only an unset variable can make this fail, and the export does not need its value.
-            let filled = deferred.all.isEmpty ? nil : try? layout.loadPlanForOtherCluster(shell: shell)
-            let manifest = try KubernetesManifest(plan, filled: filled, files, images, namespace: namespace, main: main)
+            var claims: VolumeClaims?
+            if let names = invocation.arguments[volumes] { claims = try VolumeClaims(names, of: plan) }
+            let manifest = try KubernetesManifest(
+                plan,
+                files,
+                images,
+                namespace: try namespace(invocation),
+                claims: claims
+            )
             export = Output(text: manifest.text, notes: manifest.notes)
         case .compose:
             let manifest = try ComposeManifest(plan, files, try NodeImages(plan, deferred, invocation))
@@ -178,9 +177,9 @@ enum Export {
         do {
             for template in plan.templates {
                 if template.folder == nil {
-                    files.listings[template] = try TemplateListing(template.entries, in: layout)
+                    files.listings[template] = try TemplateListing(template, in: layout)
                 } else {
-                    files.templates[template] = try TemplateFolder.load(template, layout).template
+                    files.templates[template] = try TemplateFolder.load(template, layout)
                 }
             }
         } catch {
@@ -212,14 +211,6 @@ enum Export {
             throw .usage("--namespace takes lowercase letters, digits and '-', not \"\(name)\"", of: invocation.verb)
         }
         return name
-    }
-
-    private static func main(_ invocation: Invocation) throws(Failure) -> NodeName? {
-        guard let name = invocation.arguments[main] else { return nil }
-        guard let node = NodeName(typed: name) else {
-            throw .usage("--main takes a node such as node-3, not \"\(name)\"", of: invocation.verb)
-        }
-        return node
     }
 
     /// Returns the host of each node; nil without `--hosts`.
@@ -327,6 +318,16 @@ struct NodeImages: Sendable {
             )
         }
         return notes
+    }
+
+    /// Returns a comment with the command that adds our executable to the user's image; no lines if no node needs it.
+    func commentOnSupervisor(in deployment: Deployment) -> [String] {
+        guard let image = named.map(ReadableText.forShell), deployment.copiesFiles else { return [] }
+        let folder = #""$(dirname "$(realpath "$(command -v supervisor)")")""#
+        return [
+            #"printf 'FROM %s\nCOPY supervisor /usr/local/bin/\n' \#(image) | docker build --tag \#(image) --file - \#(folder)"#
+        ]
+        .commented("supervisor copies the template's files into the volumes. Add it after each build of your image:")
     }
 
     /// `--image` is for the user's own programs if there are any, otherwise for the built-in node.

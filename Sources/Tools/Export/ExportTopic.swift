@@ -63,7 +63,9 @@ enum ExportTopic: String, CaseIterable {
 
         case (.job, _): node.job.map { Self.fate(ofJob: $0, on: engine) } ?? .exported
         // Every engine keeps a server's folder until the user deletes it. The note on jobs says what becomes of theirs.
-        case (.keptData, _): .notedElsewhere
+        case (.keptData, _):
+            node.keepsData == true && !node.isJob && !node.usesOwnFolder
+                ? Self.refusalOfDirectory(of: node) : .notedElsewhere
         case (.directory, _), (.publish, .systemd): .notedElsewhere
         case (.publish, .compose), (.hostName, .compose): .exported
         case (.publish, .kubernetes): fate(Self.portForwarding, if: !node.worker.publish.isEmpty)
@@ -133,6 +135,15 @@ enum ExportTopic: String, CaseIterable {
             let fates = allCases.map { $0.fate(of: node, hasShell: false, on: engine) }
             for case .refused(let reason, let advice) in fates { throw Failure(.configuration, reason, advice: advice) }
         }
+    }
+
+    private static func refusalOfDirectory(of node: NodeSettings) -> Fate {
+        .refused(
+            "\(node.role.map { "the role \($0.name)" } ?? node.name.text) has keep_data, but would lose its data in an export, because its directory `\(node.workingDirectory)` is not on a volume",
+            advice:
+                "If it stores data, write directory: \"{{name}}\", or give the program a path in the folder {{name}}. "
+                + "If it stores none, give it keep_data: false"
+        )
     }
 
     private static func fateOfSignal(of node: NodeSettings, _ hasShell: Bool, on engine: Engine) -> Fate {
@@ -214,6 +225,12 @@ extension NodeSettings {
         !workingDirectory.hasPrefix("/")
             && workingDirectory.split(separator: "/").first { $0 != "." } == folderName[...]
             && !workingDirectory.contains("..")
+    }
+
+    /// Whether the program runs in the node's own folder, or is given a path in it.
+    var usesOwnFolder: Bool {
+        runsInOwnFolder
+            || (worker.command + environment.values).contains { $0.contains("{{name}}/") || $0.contains("/{{name}}") }
     }
 
     /// How often an engine retries a job that fails. Nobody watches a deployed job, so there is always a limit.

@@ -51,7 +51,6 @@ struct KubernetesJob {
             label: "apps.kubernetes.io/pod-index: \"\(node.ordinal)\"",
             settings: [
                 "hostname: \(name.yamlScalar)", "subdomain: \(pods.cluster.yamlScalar)", "restartPolicy: Never",
-                "volumes: [{name: data, emptyDir: {}}]",
             ]
         )
         return ["backoffLimit: \(retries)"] + template

@@ -12,21 +12,13 @@ struct KubernetesManifest {
     private let namespace: String?
     /// The variables that all nodes have in common.
     private let common: [String: String]
-    private let notesOnNames: [String]
     private let supplied: PodSecrets
 
-    /// - Parameters:
-    ///   - filled: the plan with its variables filled in. Their values decide which nodes share a StatefulSet, so that
-    ///     the pods of a deployed cluster keep their names and their volumes.
-    ///   - main: the number of the node whose StatefulSet is called `node`; nil for the default.
-    init(
-        _ plan: ClusterPlan,
-        filled: ClusterPlan?,
-        _ files: ProgramFiles,
-        _ images: NodeImages,
-        namespace: String?,
-        main: NodeName?
-    ) throws(Failure) {
+    /// - Parameter claims: the value of `--volumes`.
+    init(_ written: ClusterPlan, _ files: ProgramFiles, _ images: NodeImages, namespace: String?, claims: VolumeClaims?)
+        throws(Failure)
+    {
+        let plan = written.sharingSubstitutePeers
         guard plan.name.first?.isLetter == true, plan.name.count <= 50 else {
             throw Failure(
                 .configuration,
@@ -35,29 +27,19 @@ struct KubernetesManifest {
             )
         }
         var place = Self.place(of: plan)
-        let pods = try PodNames(filled ?? plan, files, at: place, main: main)
+        let grouped = NodeSet.all(of: try Deployment(plan, files, at: place).nodes, keeping: claims ?? .none)
+        if claims == nil { try Self.requireOneSetForEachRole(grouped, of: written, files) }
         if plan.hosts == .shared {
-            place.host = { [names = pods.all, service = plan.name] in "\(names[$0.number - 1]).\(service)" }
+            place.host = { [names = grouped.flatMap(\.pods), service = plan.name] in
+                "\(names[$0.number - 1]).\(service)"
+            }
         }
-        var exported = plan
-        exported.mesh.knownPeers = pods.plan.mesh.knownPeers
-        let deployment = try Deployment(exported, files, at: place)
+        let deployment = try Deployment(plan, files, at: place)
         self.deployment = deployment
-        let filledNodes = filled == nil ? deployment.nodes : try Deployment(pods.plan, files, at: place).nodes
-        let sets = NodeSet.all(of: filledNodes, main: pods.main).map { set in
-            NodeSet(name: set.name, nodes: set.nodes.map { deployment.nodes[$0.place] })
+        sets = grouped.map {
+            NodeSet(name: $0.name, nodes: $0.nodes.map { deployment.nodes[$0.place] }, claim: $0.claim)
         }
-        self.sets = sets
-        let supplied = PodSecrets(deployment)
-        self.supplied = supplied
-        var names: Set<String> = []
-        if let twice = sets.first(where: { !names.insert($0.name).inserted }) {
-            throw Failure(
-                .configuration,
-                "two StatefulSets would be called \(twice.name), because the nodes of a role differ and need several",
-                advice: "Rename the role \(twice.name) in cluster.yaml"
-            )
-        }
+        supplied = PodSecrets(deployment)
         self.images = images
         self.namespace = namespace
         common = deployment.nodes.dropFirst().reduce(deployment.nodes[0].variables) { common, node in
@@ -65,21 +47,38 @@ struct KubernetesManifest {
         }
         .filter { !PodVariable.isIn($0.value) && files.deferred.references(in: $0.value).isEmpty }
         .merging(supplied.defaults) { own, _ in own }
-        notesOnNames = pods.notes + sets.compactMap(Self.noteOnEqualValues)
     }
 
-    private static func noteOnEqualValues(in set: NodeSet) -> String? {
-        let first = set.nodes[0]
-        let others = set.nodes.filter { !$0.hasSameSettings(as: first) }.map(\.name)
-        if others.isEmpty { return nil }
-        return "\(ReadableText.few(others)): exported with the variables of \(first.name), because both have the same "
-            + "values in your shell and so share a StatefulSet. To separate them, export with different values"
+    /// With one set for each role, the names of the volumes are the same in every export.
+    private static func requireOneSetForEachRole(_ sets: [NodeSet], of plan: ClusterPlan, _ files: ProgramFiles)
+        throws(Failure)
+    {
+        var sets = sets.filter { !$0.isJob }
+        // Up to 0.29.0, a single node was put into the set `node-b` if it differed from the next two.
+        if plan.nodes == 1, plan.roles.isEmpty {
+            var grown = plan
+            grown.nodes = 3
+            let nodes = try Deployment(grown.sharingSubstitutePeers, files, at: place(of: plan)).nodes
+            let all = NodeSet.all(of: nodes, keeping: .none)
+            if all.last?.nodes.count == 2 { sets = all }
+        }
+        if sets.contains(where: { $0.name != $0.nodes[0].baseOfSets }) {
+            throw VolumeClaims.missing(forSets: sets.map(\.name))
+        }
+    }
+
+    private var notesOnSets: [String] {
+        guard sets.contains(where: { !$0.isJob && $0.name != $0.nodes[0].baseOfSets }) else { return [] }
+        return [
+            "the nodes are in the StatefulSets \(ReadableText.few(sets.filter { !$0.isJob }.map(\.name))); delete any other "
+                + "that you have applied before, and give every later export \(VolumeClaims.optionWithNames)"
+        ]
     }
 
     var notes: [String] {
         deployment.notes + images.notes(on: deployment.nodes) + notesOnVariables + notesOnPorts + notesOnRoles
             + notesOnHostNames
-            + notesOnNames
+            + notesOnSets
             + (setsRenewedByHand.isEmpty
                 ? [] : ["Kubernetes does not restart these pods after a change; see the comment at the top"])
     }
@@ -301,6 +300,7 @@ struct KubernetesManifest {
         \(deployment.nodes.contains(where: \.isBuiltIn) ? secretCommands : "")
         # Kubernetes refuses a new `name` or `mesh.start` until you delete the StatefulSets. Their volumes stay.
         \(renewalCommands)
+        \(images.commentOnSupervisor(in: deployment).indented(0))
         \(serviceCommands.indented(0))
         apiVersion: v1
         kind: ConfigMap
@@ -433,5 +433,22 @@ extension ExportedPort {
     var kubernetesName: String {
         guard let name else { return "mesh" }
         return name.count <= 15 && !name.contains("_") && name != "mesh" ? name.yamlScalar : "port-\(number)"
+    }
+}
+
+extension ClusterPlan {
+    /// This plan with one list of known peers for all nodes, if a configured peer does not exist yet, or is a client.
+    /// Each node would otherwise get its own replacement for that peer, and need a StatefulSet of its own.
+    fileprivate var sharingSubstitutePeers: ClusterPlan {
+        let hasReplacedPeer = mesh.knownPeers.map(node).contains { peer in
+            peer.isPublic && (peer.name.number > nodes || peer.isBesideMesh && !peer.isJob && !peer.canBeKnownPeer)
+        }
+        guard hasReplacedPeer else { return self }
+        let names = nodeNames
+        let lists = Set(names.map { knownNodes(of: $0, existing: names) })
+        guard lists.count > 1 else { return self }
+        var plan = self
+        plan.mesh.knownPeers = Set(lists.joined()).sorted()
+        return plan
     }
 }

@@ -24,8 +24,6 @@ struct NodeExporter {
     /// The values of `hostname`. Such a name still resolves in the export, even if it looks like node-1.
     private let namesOfHosts: Set<String>
     private(set) var notes: [String] = []
-    /// Whether a template gives any node a pool that is not empty.
-    private(set) var hasFirstTransactions = false
 
     init(_ plan: ClusterPlan, _ files: ProgramFiles, _ place: Place) {
         var plan = plan
@@ -43,9 +41,7 @@ struct NodeExporter {
         let own = ownSettings(member)
         let filled = try own.filled(among: nodes)
         let command = placed(filled.program.command, of: settings)
-        let rendered = try files.templates[own.template]?.render(own.values(among: nodes)) ?? []
-        let pool = rendered.first { $0.path == "transactions.json" }?.contents ?? []
-        if pool.contains(where: { !"[] \t\r\n".utf8.contains($0) }) { hasFirstTransactions = true }
+        let rendered = try files.templates[own.template]?.template.render(own.values(among: nodes)) ?? []
         // Compose refuses a file that is named twice. Its last place decides what it overrides.
         let paths = Array(settings.worker.environmentFiles.reversed().distinct.reversed())
         let variableFiles = paths.compactMap { files.variableFiles[$0] }
@@ -67,16 +63,14 @@ struct NodeExporter {
         var readiness = settings.program.isBuiltIn ? nil : settings.readiness
         if let command = readiness { readiness = try self.command(command, of: member, isInside: true) }
         let folder = place.folder(plan.exportedName(of: member))
+        let start = directory(of: settings) ?? folder
         let script =
-            !settings.runsUsersCode
-            ? nil
-            : FolderScript(
-                for: settings,
-                files,
-                at: place,
-                folder: folder,
-                directory: directory(of: settings) ?? folder
-            )
+            settings.runsUsersCode
+            ? FillCommand(for: settings, files, at: place, folder: folder, directory: start) : nil
+        // As under `up`, a relative HOME begins at the working directory.
+        if let home = variables["HOME"], home.hasPrefix(".") {
+            variables["HOME"] = File.absolutePath(of: home, in: start)
+        }
         if let script { readiness = readiness.map(script.command(checking:)) }
         let defaults = addresses(settings).filter { !variableFiles.sets($0.key) }
         var placedSettings = settings
@@ -101,7 +95,7 @@ struct NodeExporter {
             published: published(by: settings),
             directory: directory(of: settings),
             variableFiles: variableFiles,
-            folderScript: script,
+            fillCommand: script,
             secrets: ["mesh-secret", "client-token"].filter { all.values.contains("\(place.secrets)/\($0)") }
         )
     }

@@ -1,18 +1,13 @@
 import Supervision
 
 /// Nodes that one StatefulSet runs, because they have the same settings: its pods differ only in their names.
-///
-/// Kubernetes names a volume after its pod, and a pod after its set. The name of a set therefore must not depend on how
-/// many nodes there are: the sets get their letters in the order of their nodes, and only the first three nodes decide
-/// which set has none. Each role has sets of its own, and its first one has no letter.
 struct NodeSet: Sendable {
-    /// How many nodes decide which set is called `node`.
-    static let decidingCount = 3
-
     /// `node`, `node-b` and so on, with a role's name in place of `node`. The pod of node-4 is called `node-4` or `node-b-4`.
     let name: String
     /// Consecutive nodes; never empty.
-    let nodes: [ExportedNode]
+    var nodes: [ExportedNode]
+    /// The volume of the only node, if another set has created it.
+    var claim: String?
 
     /// `node-1 to node-3`, and what is special about them.
     var description: String {
@@ -27,37 +22,43 @@ struct NodeSet: Sendable {
     /// The name of each node's pod.
     var pods: [String] { nodes.map { "\(name)-\($0.ordinal)" } }
 
-    /// Returns as few sets as possible.
+    /// Returns as few sets as possible. Each node keeps its volume.
     ///
-    /// - Parameter main: the number of the node whose set is called `node`. It need not exist yet.
-    static func all(of nodes: [ExportedNode], main: NodeName) -> [NodeSet] {
-        let runs = runs(of: nodes)
-        let mainIndex = runs.firstIndex { $0.contains { $0.settings.name == main } } ?? runs.count
-        return runs.enumerated().map { index, nodes in
-            if let role = nodes[0].role?.name {
-                let earlier = runs[..<index].count { $0[0].role?.name == role }
-                return NodeSet(name: role.asHostName + (earlier == 0 ? "" : "-\(letters(earlier))"), nodes: nodes)
+    /// If the nodes of an existing set differ now, the longest run of equal ones stays in it. Each of the others gets a set
+    /// of its own, because a set can refer to an existing volume only with all of its pods.
+    static func all(of nodes: [ExportedNode], keeping claims: VolumeClaims) -> [NodeSet] {
+        let runs = runs(of: nodes, claims)
+        var taken = Set(claims.sets.values)
+        let roles = Set(nodes.map(\.baseOfSets))
+        func newSet(of nodes: [ExportedNode]) -> NodeSet {
+            let base = nodes[0].baseOfSets
+            let lettered = (1...).lazy.map { "\(base)-\(letters($0))" }.filter { !roles.contains($0) }
+            let name = taken.contains(base) ? lettered.first { !taken.contains($0) } ?? base : base
+            taken.insert(name)
+            return NodeSet(name: name, nodes: nodes)
+        }
+        return runs.flatMap { run -> [NodeSet] in
+            guard let name = run.set else { return [newSet(of: run.nodes)] }
+            let longest = runs.filter { $0.set == name }.max { $0.nodes.count < $1.nodes.count }
+            if longest?.nodes[0].name == run.nodes[0].name { return [NodeSet(name: name, nodes: run.nodes)] }
+            return run.nodes.map { node in
+                guard claims.sets[node.name] != nil else { return newSet(of: [node]) }
+                return NodeSet(name: "\(name)-n\(node.ordinal)", nodes: [node], claim: "data-\(name)-\(node.ordinal)")
             }
-            // The sets before the main one begin with b, too.
-            let letter = index < mainIndex ? index + 1 : index
-            return NodeSet(name: index == mainIndex ? "node" : "node-\(letters(letter))", nodes: nodes)
         }
     }
 
-    /// Returns the number of the first node in the largest set; of several, the first set counts.
-    static func startOfLargest(among nodes: [ExportedNode]) -> NodeName {
-        let runs = runs(of: nodes)
-        let most = runs.map(\.count).max()
-        return runs.first { $0.count == most }?[0].settings.name ?? .first
-    }
-
-    private static func runs(of nodes: [ExportedNode]) -> [[ExportedNode]] {
-        var runs: [[ExportedNode]] = []
+    /// Groups consecutive nodes that have the same settings, and no volumes from different sets.
+    private static func runs(of nodes: [ExportedNode], _ claims: VolumeClaims) -> [(
+        set: String?, nodes: [ExportedNode]
+    )] {
+        var runs: [(set: String?, nodes: [ExportedNode])] = []
         for node in nodes {
-            if runs.last?.last?.hasSameSettings(as: node) == true {
-                runs[runs.count - 1].append(node)
+            let set = node.isJob ? nil : claims.sets[node.name]
+            if let last = runs.last, last.nodes[0].hasSameSettings(as: node), (last.set ?? set) == (set ?? last.set) {
+                runs[runs.count - 1] = (last.set ?? set, last.nodes + [node])
             } else {
-                runs.append([node])
+                runs.append((set, [node]))
             }
         }
         return runs
@@ -71,9 +72,12 @@ struct NodeSet: Sendable {
 }
 
 extension ExportedNode {
+    /// The name of the first set of the node's role.
+    var baseOfSets: String { role?.name.asHostName ?? "node" }
+
     func hasSameSettings(as other: ExportedNode) -> Bool {
         (role?.name, isBuiltIn, isPublic, command, readiness, variables)
             == (other.role?.name, other.isBuiltIn, other.isPublic, other.command, other.readiness, other.variables)
-            && directory == other.directory && folderScript == other.folderScript
+            && directory == other.directory && fillCommand == other.fillCommand
     }
 }

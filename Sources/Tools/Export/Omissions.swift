@@ -8,14 +8,14 @@ extension NodeExporter {
     func omissions(of nodes: [ExportedNode]) throws(TemplateError) -> [String] {
         let groups = [
             names(), clashingHostNames(of: nodes), programs(of: nodes), directories(of: nodes), keptData(of: nodes),
-            privilegedPorts(), templateFiles(), listedFiles(of: nodes), try hooks(),
+            privilegedPorts(), templateFiles(of: nodes), listedFiles(of: nodes), try hooks(),
             settings(of: nodes), variableFiles(of: nodes), unsetVariables(of: nodes),
         ]
         return Array(groups.joined())
     }
 
     private func directories(of nodes: [ExportedNode]) -> [String] {
-        let needingCopies = nodes.filter { $0.folderScript == nil || !$0.settings.runsInOwnFolder }
+        let needingCopies = nodes.filter { $0.fillCommand == nil || !$0.settings.runsInOwnFolder }
         let copies = needingCopies.compactMap { node in
             node.directory.map { "`\(node.settings.workingDirectory)` to \($0)" }
         }
@@ -54,18 +54,26 @@ extension NodeExporter {
     }
 
     private func listedFiles(of nodes: [ExportedNode]) -> [String] {
-        let scripts = nodes.compactMap(\.folderScript)
+        let scripts = nodes.compactMap(\.fillCommand)
         var notes: [String] = []
         if scripts.contains(where: \.copiesFiles) {
             notes.append(
                 place.engine == .systemd
                     ? "template: each node copies its files from \(place.root) when it starts; copy your project there, readable for all"
-                    : "template: each node copies its files from the image's working directory into /data, the volume that "
-                        + "also serves `keep_data`. The image needs sh, find and cmp, and a working directory other than /data"
+                    : "template: each node copies its files from the image's working directory into its volume. "
+                        + "The image needs sh and supervisor; see the comment at the top"
             )
         } else if !scripts.isEmpty, place.engine != .systemd {
             notes.append("template: each node creates its folders in /data when it starts, so the image needs sh")
         }
+        let moved = nodes.filter { $0.fillCommand != nil && place.engine != .systemd }.flatMap(
+            \.settings.template.entries
+        )
+        .compactMap { entry -> String? in
+            guard case .copy(let source, let target) = entry, source != target, target != "." else { return nil }
+            return "\(source) (or its copy \(target))"
+        }
+        if !moved.isEmpty { notes.append("template: the image has to contain \(ReadableText.few(moved.distinct))") }
         let links = nodes.flatMap(\.settings.templateLinks).map(\.source).distinct
         if links.isEmpty { return notes }
         return notes + [
@@ -130,12 +138,6 @@ extension NodeExporter {
         if nodes.contains(where: { $0.runsUsersCode && $0.usesClusterFiles }) {
             notes.append("../ leads to \(place.noteOnParent)")
         }
-        for program in inOwnFolder.filter({ $0.folderScript == nil }).map(\.command[0]).distinct
-        where program.hasPrefix("./") {
-            notes.append(
-                "\(program): the node's folder starts empty, so move this file next to cluster.yaml and call it as .\(program)"
-            )
-        }
         if place.host == nil { return notes }
         let listening =
             "Your program has to listen on 0.0.0.0 instead of localhost. "
@@ -155,12 +157,17 @@ extension NodeExporter {
         ]
     }
 
-    private func templateFiles() -> [String] {
-        var known = [".env"]
-        // The built-in node prefers KNOWN_PEERS, and makes an empty pool itself.
-        if !plan.runsOwnPrograms { known += ["known-peers.json"] + (hasFirstTransactions ? [] : ["transactions.json"]) }
-        known += plan.allRoles.compactMap { files.listing(forValidatorOf: plan.sample(of: $0)) }.flatMap(\.files.keys)
-        let paths = Set(files.templates.values.flatMap(\.outputPaths)).subtracting(known).sorted()
+    private func templateFiles(of nodes: [ExportedNode]) -> [String] {
+        let paths = nodes.flatMap { node -> [String] in
+            guard let template = files.templates[node.settings.template] else { return [] }
+            var given = node.fillCommand == nil ? [".env"] : [".env"] + template.copies.map(\.path)
+            if node.isBuiltIn {
+                // The built-in node prefers KNOWN_PEERS, and makes an empty pool itself.
+                let poolBytes = template.listing?.files["transactions.json"]?.original?.sizeInBytes ?? 0
+                given += ["known-peers.json"] + (poolBytes > "[\r\n]\r\n".utf8.count ? [] : ["transactions.json"])
+            }
+            return Array(template.template.outputPaths.subtracting(given))
+        }.distinct.sorted()
         if paths.isEmpty { return [] }
         return [
             "template: the nodes start without its files \(ReadableText.few(paths)); fill in and copy those that they need yourself"

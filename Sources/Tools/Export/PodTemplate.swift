@@ -42,7 +42,7 @@ struct PodTemplate {
                 labels: {\(labels)}
                 annotations: {settings-sha256: \(settingsHash.yamlQuoted)}  # makes the pods out of date when the ConfigMap changes
               spec:
-                \(settings.indented(4))
+                \((settings + affinity).indented(4))
                 automountServiceAccountToken: false
                 enableServiceLinks: false
                 terminationGracePeriodSeconds: \(node.lifecycle.stop.timeout.roundedUpToSeconds)
@@ -72,14 +72,28 @@ struct PodTemplate {
             """.split(separator: "\n").map { String($0) }
     }
 
-    /// The mode is 0440 in decimal, because readers of YAML 1.1 and 1.2 disagree about a leading zero.
-    private var secretVolume: [String] {
-        if node.secrets.isEmpty { return [] }
+    private var volumes: [String] {
+        let data =
+            self.set.claim.map { "persistentVolumeClaim: {claimName: \($0)}" } ?? (node.isJob ? "emptyDir: {}" : nil)
         // A client must not get the secret of the mesh.
         let items = node.isBuiltIn ? "" : ", items: [{key: client-token, path: client-token}]"
+        // The mode is 0440 in decimal, because readers of YAML 1.1 and 1.2 disagree about a leading zero.
+        let secrets = "secret: {secretName: \(cluster.yamlScalar), defaultMode: \(0o440)\(items)}"
+        let all = [
+            data.map { "  - {name: data, \($0)}" }, node.secrets.isEmpty ? nil : "  - {name: secrets, \(secrets)}",
+        ]
+        .compactMap(\.self)
+        return all.isEmpty ? [] : ["volumes:"] + all
+    }
+
+    /// Kubernetes lets two pods on one machine mount the same volume. A node's pod must wait until its pod in another set
+    /// is gone.
+    private var affinity: [String] {
+        if self.set.claim == nil { return [] }
+        let labels = "\(instance)\(node.roleLabel(in: cluster)), apps.kubernetes.io/pod-index: \"\(node.ordinal)\""
         return [
-            "volumes:",
-            "  - {name: secrets, secret: {secretName: \(cluster.yamlScalar), defaultMode: \(0o440)\(items)}}",
+            "affinity:", "  podAntiAffinity:", "    requiredDuringSchedulingIgnoredDuringExecution:",
+            "      - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {\(labels)}}}",
         ]
     }
 
@@ -95,7 +109,7 @@ struct PodTemplate {
         [
             "securityContext:", "  runAsNonRoot: true", "  runAsUser: 65532", "  runAsGroup: 65532",
             "  fsGroup: 65532  # lets the nodes write to their volumes", "  seccompProfile: {type: RuntimeDefault}",
-        ] + secretVolume
+        ] + volumes
     }
 
     private var containerOfBuiltInNode: [String] {
@@ -109,7 +123,7 @@ struct PodTemplate {
     private var podOfProgram: [String] {
         ["securityContext: {fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch}  # lets any user write to the volume"]
             + (node.hasShell ? [] : ["shareProcessNamespace: true  # as process 1, the program would miss signals"])
-            + secretVolume
+            + volumes
     }
 
     private var containerOfProgram: [String] {
@@ -185,7 +199,7 @@ struct PodTemplate {
     /// Returns the values of the variables that follow from a pod's index.
     private func values(index: String) -> [String: String] {
         [
-            PodVariable.name: "\(node.role?.name.asHostName ?? "node")-\(index)",
+            PodVariable.name: "\(node.baseOfSets)-\(index)",
             PodVariable.host: "\(set.name)-\(index).\(cluster)", PodVariable.index: index,
         ]
     }

@@ -27,12 +27,13 @@ struct StatefulSet {
               selector:
                 matchLabels: {\(pods.selector)}
               \(pods.lines().indented(2))
-              volumeClaimTemplates:
-                - metadata: {name: data}
-                  spec:
-                    accessModes: [ReadWriteOnce]
-                    resources: {requests: {storage: 1Gi}}  # cannot be changed here later; enlarge the claims instead
+              \(pods.set.claim == nil ? Self.claimTemplate.indented(2) : "")
 
             """
     }
+
+    private static let claimTemplate = [
+        "volumeClaimTemplates:", "  - metadata: {name: data}", "    spec:", "      accessModes: [ReadWriteOnce]",
+        "      resources: {requests: {storage: 1Gi}}  # cannot be changed here later; enlarge the claims instead",
+    ]
 }

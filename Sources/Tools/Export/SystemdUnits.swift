@@ -139,6 +139,7 @@ struct SystemdUnits {
         let lastFirst = nodes.filter { !$0.isJob }.reversed().map { unit(of: $0) }.joined(separator: " ")
         let comment = """
             \(nodes.contains(where: \.isBuiltIn) ? "# Install node-worker in /usr/local/bin or /usr/bin." : "")
+            \(deployment.copiesFiles ? "# Install supervisor in /usr/local/bin or /usr/bin. It copies the template's files." : "")
             \(nodes.allSatisfy(\.secrets.isEmpty) ? "" : secrets)
             \(variables.commented(heading).indented(0))
             \(copies.commented("Install each env_file:").indented(0))
@@ -231,7 +232,7 @@ struct SystemdUnits {
 
     private func command(of node: ExportedNode) -> [String] {
         let command = retryLoop(of: node) + (node.isBuiltIn ? ["node-worker", folder(of: node)] : node.command)
-        return node.folderScript?.command(running: command) ?? absolute(command, of: node)
+        return node.fillCommand?.command(running: command) ?? absolute(command, of: node)
     }
 
     /// Returns a shell loop that retries a failed job, to be put before the job's command.
@@ -247,10 +248,10 @@ struct SystemdUnits {
         return ["sh", "-c", script, "sh"]
     }
 
-    /// Returns the directory in which systemd starts the node. A ``FolderScript`` starts in the node's folder, because the
-    /// program's working directory may not exist until the script has created it.
+    /// Returns the directory in which systemd starts the node. A ``FillCommand`` starts in the node's folder, because the
+    /// program's working directory may not exist until that command has created it.
     private func workingDirectory(of node: ExportedNode) -> String {
-        (node.folderScript == nil ? node.directory : nil) ?? folder(of: node)
+        (node.fillCommand == nil ? node.directory : nil) ?? folder(of: node)
     }
 
     /// A dynamic user has no home, and since systemd 257 may run no file of its folder.

@@ -92,7 +92,7 @@ extension Init {
             read: { kind(of: $0) == .regular ? try? File.read($0, limitInBytes: limitInBytes) : nil },
             exists: { kind(of: $0) != nil },
             // `up` reports a template that cannot be read.
-            copiedFiles: { (try? TemplateListing($0, in: layout))?.files.mapValues(\.source) ?? [:] }
+            copiedFiles: { (try? TemplateListing(.list($0), in: layout))?.sources ?? [:] }
         )
         do {
             return (source, try source.draft())

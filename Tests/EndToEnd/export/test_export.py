@@ -74,7 +74,7 @@ def check(*command: str | Path, folder: Path) -> None:
 class TestValidity:
     def test_kubernetes(self, exported: Cluster) -> None:
         pytest.importorskip("kubernetes_validate", reason="kubernetes-validate is not installed: Tests/Support/install")
-        text = exported.do("export", "kubernetes", "--namespace", "lab", *image(exported))
+        text = exported.do("export", "kubernetes", "--namespace", "lab", "--volumes", "none", *image(exported))
         (exported.directory / "mesh.yaml").write_text(text)
         check(Path(sys.executable).parent / "kubernetes-validate", "--strict", "mesh.yaml", folder=exported.directory)
         assert {document["metadata"]["namespace"] for document in yaml.safe_load_all(text)} == {"lab"}
@@ -104,7 +104,7 @@ class TestValidity:
 
 @pytest.mark.parametrize("target", ["kubernetes", "compose", "systemd"])
 def test_the_output_is_stable_and_contains_no_placeholder(exported: Cluster, target: str) -> None:
-    options = image(exported)
+    options = image(exported) + ["--volumes", "none"] * (target == "kubernetes")
     if target == "systemd":
         options = ["--hosts", "node-1,node-2,node-3"] if "hosts: separate" in exported.do("config") else []
     first, second = (exported.run("export", target, *options) for _ in range(2))

@@ -34,7 +34,7 @@ def test_a_container_runs_its_validator(new_cluster, tmp_path, template, folder)
     volume.mkdir()
     text = json.dumps(service["entrypoint"]).replace("$$", "$").replace("/data", str(volume))
     command = json.loads(text.replace("/node-worker", str(SUPERVISOR.with_name("node-worker"))))
-    variables = {name: service["environment"][name] for name in ("PORT", "VALIDATE")} | {"PATH": os.environ["PATH"]}
+    variables = {name: service["environment"][name] for name in ("PORT", "VALIDATE")} | {"PATH": f"{SUPERVISOR.parent}:{os.environ['PATH']}"}
 
     def status(data):
         try:

@@ -1,9 +1,11 @@
 """The export of a draft has the names that its programs dial, and keeps their data in its volumes."""
 
+import os
 import subprocess
 
 import pytest
 import yaml
+from cluster import SUPERVISOR
 from drafted import draft, peers
 from edited import Project
 
@@ -14,7 +16,7 @@ def project(cluster):
 
 
 def export(project, engine):
-    result = project.cluster.run("export", engine, "--image", "peer")
+    result = project.cluster.run("export", engine, "--image", "peer", *["--volumes", "none"] * (engine == "kubernetes"))
     assert result.returncode == 0, result.stderr
     return list(yaml.safe_load_all(result.stdout)), result.stderr
 
@@ -51,7 +53,7 @@ def test_a_start_takes_new_files_from_the_image_and_keeps_those_that_the_node_ha
         for name in "state.json", "lib/a b.py", "node_modules/ws.js":
             (image / name).parent.mkdir(parents=True, exist_ok=True)
             (image / name).write_text(version)
-        subprocess.run(command, cwd=image, check=True, capture_output=True)
+        subprocess.run(command, cwd=image, check=True, env=os.environ | {"SUPERVISOR": str(SUPERVISOR)})
         return [(volume / name).read_text() for name in ("state.json", "lib/a b.py", "node_modules/ws.js")]
 
     volume.mkdir()

@@ -31,7 +31,7 @@ Kubectl.add_constructor("typed", lambda loader, node: ("not a string", node.valu
 
 
 def objects(cluster: Cluster, kind: str, *options: str) -> list[dict]:
-    text = cluster.do("export", "kubernetes", *IMAGE, *options)
+    text = cluster.do("export", "kubernetes", *IMAGE, *(options or ["--volumes", "none"]))
     return [item for item in yaml.load_all(text, Kubectl) if item["kind"] == kind]
 
 
@@ -114,20 +114,11 @@ class TestVolumes:
         for count in range(1, 8):
             assert pods(new_cluster(f"nodes: {count}\n{config}")) == largest[:count]
 
-    def test_the_names_of_an_earlier_export_can_be_kept(self, new_cluster: MakeCluster) -> None:
+    @pytest.mark.guards_data
+    def test_the_pods_of_an_earlier_export_keep_their_names(self, new_cluster: MakeCluster) -> None:
         cluster = new_cluster(example("nats").replace("nodes: 3", "nodes: 5"))
-        assert pods(cluster) == ["node-1", "node-b-2", "node-c-3", "node-d-4", "node-d-5"]
-        notes = cluster.run("export", "kubernetes", *IMAGE).stderr
-        assert "node-b-1 is now node-1" in notes and "--main node-4" in notes
-        assert pods(cluster, "--main", "node-4") == ["node-b-1", "node-c-2", "node-d-3", "node-4", "node-5"]
-        assert "0.3.1" not in cluster.run("export", "kubernetes", *IMAGE, "--main", "node-4").stderr
-
-    def test_a_name_that_cannot_be_kept_is_announced(self, new_cluster: MakeCluster) -> None:
-        assert "(node-b-2 is now node-2), these pods start with empty" in new_cluster("nodes: 2").run("export", "kubernetes").stderr
-
-    def test_a_setting_that_splits_a_set_is_announced(self, new_cluster: MakeCluster) -> None:
-        notes = new_cluster("overrides: {node-3: {env: {A: b}}}").run("export", "kubernetes").stderr
-        assert "StatefulSets node and node-b" in notes and "starts with an empty volume" in notes
+        earlier = ["node-b-1", "node-c-2", "node-d-3", "node-4", "node-5"]
+        assert pods(cluster, "--volumes", "\n".join(f"persistentvolumeclaim/data-{pod}" for pod in earlier)) == earlier
 
 
 class TestPods:
@@ -161,7 +152,7 @@ class TestPods:
 
 
 class TestServers:
-    @pytest.mark.parametrize("target", [["kubernetes", *IMAGE], ["compose", *IMAGE], ["systemd", "--hosts", "a,b,c,d,e,f"]])
+    @pytest.mark.parametrize("target", [["kubernetes", *IMAGE, "--volumes", "none"], ["compose", *IMAGE], ["systemd", "--hosts", "a,b,c,d,e,f"]])
     def test_the_protected_mode_of_redis_is_named_until_it_is_dealt_with(self, new_cluster: MakeCluster, target: list[str]) -> None:
         for option, is_named in [("", True), ("--protected-mode no", False), ("--requirepass x", False)]:
             cluster = new_cluster(example("redis-cluster").replace("--appendonly yes", option or "--appendonly yes"))

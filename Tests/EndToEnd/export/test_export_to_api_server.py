@@ -92,16 +92,21 @@ def test_an_export_is_accepted_and_so_is_its_update(new_cluster, kubectl, name):
     """Most fields of a StatefulSet cannot change, which only a server that has the first export can tell."""
     kubectl("create", "namespace", name).check_returncode()
     ten_more_nodes = re.sub(r"(?m)(?<=^nodes: )\d+", lambda count: str(int(count[0]) + 10), CLUSTERS[name])
+    volumes = "none"
     for config, image, outcome in [(CLUSTERS[name], "node:1", "created"), (ten_more_nodes, "node:2", "configured")]:
-        result = apply(kubectl, new_cluster(config, base_port=4000).do("export", "kubernetes", "--namespace", name, "--image", image))
+        text = new_cluster(config, base_port=4000).do("export", "kubernetes", "--namespace", name, "--image", image, "--volumes", volumes)
+        result = apply(kubectl, text)
         assert result.returncode == 0, result.stderr
         assert f"statefulset.apps/node {outcome}" in result.stdout
+        sets = re.findall(r"kind: StatefulSet\nmetadata:\n  name: (\S+).*?replicas: (\d+).*?start: (\d+)", text, re.DOTALL)
+        volumes = " ".join(f"data-{set_name}-{int(start) + index}" for set_name, count, start in sets for index in range(int(count)))
 
 
-def test_a_set_can_begin_and_cease_to_be_renewed_by_hand(new_cluster, kubectl):
+def test_a_node_can_leave_its_set_and_return(new_cluster, kubectl):
     kubectl("create", "namespace", "strategy").check_returncode()
+    options = "--namespace", "strategy", "--volumes", "data-node-1 data-node-2 data-node-3"
     for config, strategy in [("", "RollingUpdate"), ("overrides: {node-3: {env: {A: b}}}", "OnDelete"), ("", "RollingUpdate")]:
-        result = apply(kubectl, new_cluster(config, base_port=4000).do("export", "kubernetes", "--namespace", "strategy"))
+        result = apply(kubectl, new_cluster(config, base_port=4000).do("export", "kubernetes", *options))
         assert result.returncode == 0, result.stderr
         assert kubectl("get", "--namespace=strategy", "statefulset/node", "--output=jsonpath={.spec.updateStrategy.type}").stdout == strategy
 

@@ -50,7 +50,7 @@ def test_built_in_nodes_form_and_serve_clients_behind_a_nat(new_cluster, topolog
 
 def test_verbs_without_the_network_say_so(new_cluster):
     cluster = new_cluster(WORLD)
-    for target in "compose", "kubernetes", "systemd --hosts a,b,c,d,e,f":
+    for target in "compose", "kubernetes --volumes none", "systemd --hosts a,b,c,d,e,f":
         assert "regions, uplink and nat: not exported" in cluster.run("export", *target.split()).stderr
     assert "leaves out" in cluster.run("simulate", "--nodes", 2).stderr
     assert "ignores the simulated network" in cluster.run("check", "--only", 1).stderr

@@ -83,7 +83,7 @@ def test_exports_keep_the_port(new_cluster: MakeCluster, hosts: str) -> None:
     seed = yaml.safe_load(cluster.do("export", "compose", "--image", "server:1"))["services"]["node-1"]
     assert seed["entrypoint"] == ["server", "8468", "8469", "5001", "node-1:8468,node-2:4002"]
     assert seed["environment"]["PORT"] == "8468"
-    manifest = cluster.do("export", "kubernetes", "--image", "server:1")
+    manifest = cluster.do("export", "kubernetes", "--image", "server:1", "--volumes", "none")
     members = "node-1.mesh:8468,node-b-2.mesh:4000" if hosts == "shared" else "node-1:8468,node-2:4000"
     for part in "containerPort: 8468", "containerPort: 4000", "targetPort: mesh", members:
         assert part in manifest

@@ -139,7 +139,9 @@ class Compose:
 
     def deploy(self, program):
         self.program = program
-        shell("\n".join(self.commands()))
+        build, export, start = self.commands()
+        shell(f"{build}\n{export}")
+        shell(comment("compose.yaml", "after each build") + start)
 
     def update(self):
         shell(self.commands()[1])
@@ -180,26 +182,28 @@ class Kubernetes:
     def stop(self):
         shell("systemctl stop kubernetes.slice")
 
-    def commands(self):
+    def commands(self, volumes):
         """The guide's commands: one makes the secret, one exports, and one applies."""
         secret, export, apply = guide("Kubernetes").splitlines()
         image = re.search(r"--image (\S+)", export)[1] if self.program.is_built_in else build_image(self.program)
-        if image not in self.images:
-            if self.program.is_built_in:
-                shell(f"{BUILD_IMAGE} {image}")
-            # This takes the place of a push.
-            shell(f"docker save {image} | ctr --namespace k8s.io images import -")
-            self.images.add(image)
-        return secret, re.sub(r"--image \S+", f"--image {image}", export), apply
+        if image not in self.images and self.program.is_built_in:
+            shell(f"{BUILD_IMAGE} {image}")
+        self.image = image
+        return secret, re.sub(r"--image \S+", f"--image {image} --volumes {volumes}", export), apply
 
     def deploy(self, program):
         self.program = program
         eventually(lambda: not shell("kubectl get pods,pvc --output name"), "the last cluster has gone")
         self.add_volumes()
-        self.apply(self.commands())
+        self.apply(*self.commands("none"))
 
-    def apply(self, commands):
-        shell("\n".join(commands))
+    def apply(self, *commands):
+        shell("\n".join(commands[:-1]))
+        if self.image not in self.images:
+            # This takes the place of a push.
+            shell(comment("mesh.yaml", "after each build") + f"docker save {self.image} | ctr --namespace k8s.io images import -")
+            self.images.add(self.image)
+        shell(commands[-1])
         self.sets = re.findall(r"kind: StatefulSet\nmetadata:\n  name: (\S+).*?start: (\d+)", Path("mesh.yaml").read_text(), re.DOTALL)
 
     def add_volumes(self):
@@ -215,7 +219,7 @@ class Kubernetes:
         subprocess.run(["kubectl", "create", "--filename=-"], input="".join(map(json.dumps, volumes)), text=True, check=True)
 
     def update(self):
-        self.apply(self.commands()[1:])
+        self.apply(*self.commands('"$(kubectl get pvc --output name)"')[1:])
         shell(comment("mesh.yaml", "After you have applied a change"))
 
     def restart(self):

@@ -107,6 +107,12 @@ worker: {command: [../start, python3, ../store.py, udp], env: {COLOUR: red, PEER
 """
 
 
+class Apart(Store):
+    """The nodes know no peers, so a node has a value only if it has its own volume."""
+
+    config = STORE + 'nodes: 3\nworker: {command: [python3, ../store.py, tcp], env: {COLOUR: red, PEERS: ""}}\n'
+
+
 class TwoRoles(Store):
     """The peers know only the hub, which is slow to start. No shell starts these programs."""
 

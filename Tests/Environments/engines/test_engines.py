@@ -12,7 +12,7 @@ import pytest
 
 from engines import ENGINES, Kubernetes
 from machine import eventually, guide, servers, shell
-from programs import PROGRAMS, Drafted, Mixed, Seeded
+from programs import PROGRAMS, Apart, Drafted, Mixed, Seeded
 
 
 @pytest.fixture(scope="session", params=ENGINES)
@@ -136,3 +136,15 @@ def test_a_folded_draft_finds_its_peers_and_keeps_its_data(engine, program, clus
     cluster.write("first")
     engine.restart()
     cluster.expect("first", "saved")
+
+
+@pytest.mark.parametrize("engine", ["kubernetes"], indirect=True)
+@pytest.mark.parametrize("program", [Apart()], ids=["apart"])
+def test_a_node_that_leaves_its_set_keeps_its_volume(engine, program, cluster):
+    engine.deploy(program)
+    eventually(lambda: program.write(engine.address("node-3"), "mine"), "node-3 takes a value")
+    with open("cluster.yaml", "a") as file:
+        file.write("overrides: {node-3: {env: {COLOUR: green}}}\n")
+    engine.update()
+    assert engine.pod("node-3") == "node-n3-3"
+    cluster.expect("mine", at=["node-3"])

@@ -26,8 +26,7 @@ package enum NameHint: Sendable {
     package init(_ path: String) {
         let name = Self.name(of: path)
         let ending = name.utf8.lastIndex(of: UInt8(ascii: ".")).map { name[$0...].dropFirst() } ?? ""
-        // Vim tests whether it may write to a folder with a file called 4913.
-        if ["__pycache__", "4913"].contains(name) || name.hasPrefix(".#")
+        if name == "__pycache__" || name.hasPrefix(".#")
             || name.hasPrefix("#") && name.hasSuffix("#")
             || ["~", "___jb_tmp___", "___jb_old___"].contains(where: name.hasSuffix)
         {

@@ -1,4 +1,4 @@
-/// A file for a node's folder.
+/// A file, a folder or a symbolic link for a node's folder.
 package struct NodeFile: Equatable, Sendable {
     package static let ordinaryMode: UInt32 = 0o644
     /// Makes git ignore the whole folder.
@@ -10,6 +10,20 @@ package struct NodeFile: Equatable, Sendable {
         case link(to: String)
     }
 
+    /// The file that a node gets a copy of, as it was when the template was listed.
+    package struct Original: Equatable, Sendable {
+        package let path: String
+        package let sizeInBytes: Int64
+        /// The inode and the times, one of which changes with each edit.
+        private let stamp: SIMD3<Int64>
+
+        package init(path: String, sizeInBytes: Int64, stamp: SIMD3<Int64>) {
+            self.path = path
+            self.sizeInBytes = sizeInBytes
+            self.stamp = stamp
+        }
+    }
+
     package struct Record: Equatable, Sendable {
         /// The fingerprint of the file in the template, before its placeholders were replaced.
         package var source: Fingerprint
@@ -17,44 +31,45 @@ package struct NodeFile: Equatable, Sendable {
         /// modified.
         package var content: Fingerprint
 
-        package init(source: Fingerprint, content: Fingerprint) {
+        package init(source: Fingerprint, content: Fingerprint? = nil) {
             self.source = source
-            self.content = content
+            self.content = content ?? source
         }
     }
 
     /// The path in the folder.
     package let path: String
-    package let contents: [UInt8]
-    package var kind = Kind.regular
-    package var mode = ordinaryMode
+    /// Empty if the contents are still in the ``original``.
+    package var contents: [UInt8]
+    package var original: Original?
+    package var kind: Kind
+    package var mode: UInt32
     /// What to record about the file; nil for one that is never replaced, such as those that nodes write themselves.
-    package var record: NodeFile.Record?
-
+    package var record: Record?
     /// The nodes that its placeholders were filled with; nil for a file that is the same in every node.
     package var roster: NodeRoster?
+    /// Whether it is only the first content of a data folder, which a node gets once.
+    package var isInitialData = false
 
     package init(
         path: String,
-        contents: [UInt8],
+        contents: [UInt8] = [],
         kind: Kind = .regular,
         mode: UInt32 = ordinaryMode,
-        record: Record? = nil,
-        roster: NodeRoster? = nil
+        record: Record? = nil
     ) {
         self.path = path
         self.contents = contents
         self.kind = kind
         self.mode = mode
         self.record = record
-        self.roster = roster
     }
 
     /// Whether a change of it in the user's running node-1 is an edit, and not data that the program has written.
     package var isSource: Bool { isCode || roster != nil || NameHint(path) == .settings }
 
     /// Whether it is a part of the program that an update may replace.
-    package var isCode: Bool { record != nil && FileKind.isCode(path, mode: mode) }
+    package var isCode: Bool { record != nil && kind != .folder && FileKind.isCode(path, mode: mode) }
 
     /// Whether other users must not read the file, even where they can pass through the node's folder.
     package static func isPrivate(_ path: String) -> Bool {

@@ -7,7 +7,7 @@ import Basics
 //     TemplateValues     gives their values for the node; NodeList defines those that list other nodes
 //     ExpansionBudget    limits how much text they insert
 
-/// The files from which every node's folder is made.
+/// The files of a template that differ from node to node.
 package struct NodeTemplate: Equatable, Sendable {
     /// The file in a node's folder that identifies it as made by the supervisor.
     package static let idFile = ".supervisor-id"
@@ -21,21 +21,23 @@ package struct NodeTemplate: Equatable, Sendable {
     /// The paths of the files in every node's folder.
     package let outputPaths: Set<String>
 
+    /// - Parameter copied: the paths of the template's other files, which are the same in every node.
     /// - Throws: if two files would get the same name in the node's folder, if a path leads out of it, or if the supervisor
     ///   writes to that path itself.
-    package init(files: [TemplateFile]) throws(TemplateError) {
+    package init(files: [TemplateFile], besides copied: [String] = []) throws(TemplateError) {
         let hasSettings = files.contains { $0.outputPath == Self.settingsFile }
         let added = hasSettings ? [] : [TemplateFile(path: Self.settingsFile, contents: [])]
         self.files = (files + added).sorted(on: \.path)
-        var origins: [String: String] = [:]
-        for file in self.files {
+        var origins = PathMap<String>()
+        for file in copied.map({ TemplateFile(path: $0, contents: [], isVerbatim: true) }) + self.files {
             try Self.checkPath(of: file)
-            if let other = origins.updateValue(file.path, forKey: file.outputPath) {
+            if let other = origins[file.outputPath] {
                 let message = "becomes \(file.outputPath), and so does \(other); keep one of them"
                 throw TemplateError(file: file.path, message: message)
             }
+            origins[file.outputPath] = file.path
         }
-        outputPaths = Set(origins.keys)
+        outputPaths = Set(origins.paths)
     }
 
     /// Returns the files of one node's folder, and sets `PORT` in its `.env` to the node's port.
@@ -92,7 +94,10 @@ package struct NodeTemplate: Equatable, Sendable {
 
     /// Whether the supervisor writes the node's output to a file of this name, has rotated it there, or has noted there when
     /// it grew.
-    package static func isLog(_ path: String) -> Bool { isFile(path, ofLog: "node.log") }
+    package static func isLog(_ path: String) -> Bool {
+        // The first test is only for speed. It runs for each file of a template.
+        (path.hasPrefix("node.") || path.hasPrefix(".")) && isFile(path, ofLog: "node.log")
+    }
 
     /// Whether the path is such a file for a log of any name. `node.log.20260131` is the user's, since rotation never
     /// reaches so high a number.
@@ -104,7 +109,8 @@ package struct NodeTemplate: Equatable, Sendable {
     }
 
     private static func checkPath(of file: TemplateFile) throws(TemplateError) {
-        let parts = file.outputPath.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = file.outputPath.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+            .map(Substring.init)
         guard parts.allSatisfy({ !$0.isEmpty && $0 != "." && $0 != ".." }), !file.path.utf8.contains(0) else {
             throw TemplateError(file: file.path, message: "is not a path inside the node's folder")
         }
@@ -122,7 +128,7 @@ package struct NodeTemplate: Equatable, Sendable {
 
 /// A file of a template or of a node's folder.
 package struct TemplateFile: Equatable, Sendable {
-    private static let ending = ".template"
+    package static let ending = ".template"
 
     /// The path in the folder, separated by `/`.
     package var path: String

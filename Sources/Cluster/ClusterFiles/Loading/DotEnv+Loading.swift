@@ -44,6 +44,6 @@ extension DotEnv {
         guard let plan = try? ClusterPlan.load(layout) else { return false }
         let template = plan.role(named: FolderIdentity.role(in: layout.nodePath(node))?.name)?.template ?? plan.template
         guard template.folder == nil else { return false }
-        return (try? TemplateListing(template.entries, in: layout))?.files[NodeTemplate.settingsFile] != nil
+        return (try? TemplateListing(template, in: layout))?.files[NodeTemplate.settingsFile] != nil
     }
 }

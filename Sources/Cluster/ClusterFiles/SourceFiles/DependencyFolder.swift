@@ -39,7 +39,8 @@ package enum DependencyFolder: Sendable {
     /// Returns whether a node gets a link to a folder instead of a copy. Such a folder is often huge, and programs only
     /// read it.
     static func isLinked(_ path: String) -> Bool {
-        [.nodeModules, .vendor].contains(Self(path)) || isVirtualEnvironment(path) || has("conda-meta", in: path)
+        [.nodeModules, .pythonModules, .vendor].contains(Self(path)) || isVirtualEnvironment(path)
+            || has("conda-meta", in: path)
             || !File.split(path).name.hasPrefix(".") && isCache(path)
     }
 

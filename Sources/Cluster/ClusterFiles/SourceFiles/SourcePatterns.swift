@@ -44,6 +44,8 @@ package struct SourcePatterns {
         patterns = texts.map { Pattern($0, in: directory) }
     }
 
+    var isEmpty: Bool { patterns.isEmpty }
+
     /// The files and folders that hold all matches.
     package var bases: [String] { patterns.filter { !$0.isExclusion }.compactMap(\.base).distinct }
 

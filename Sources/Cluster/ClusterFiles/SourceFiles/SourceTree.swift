@@ -33,7 +33,7 @@ package struct SourceTree {
     }
 
     /// Whether files were left out, because there are too many or the listing took too long.
-    package var isCut: Bool { wasAbandoned || max(files.count, evidence.count) >= Self.maxFiles }
+    package var isCut: Bool { wasAbandoned || max(files.count, folders.count, evidence.count) >= Self.maxFiles }
 
     /// False for the folders of nodes, of the supervisor, and of tools.
     static func mayHoldSources(_ path: String) -> Bool {

@@ -10,6 +10,8 @@ package struct DockerIgnore {
     private static let limitInBytes = 1 << 20
 
     private let context: String
+    /// The absolute path of the file; empty if the patterns were not read from one.
+    private(set) var path = ""
     private var rules: [(pattern: DockerPattern, isException: Bool)] = []
 
     /// Reads the ignore file of the template entry `"!FILE"` or `"!FILE:CONTEXT"`. Returns nil for any other exclusion.
@@ -23,6 +25,7 @@ package struct DockerIgnore {
             exists ? try File.read(path, limitInBytes: Self.limitInBytes) : [],
             in: context.map { File.normalised(layout.path(of: $0)) } ?? File.split(path).folder
         )
+        self.path = path
     }
 
     private static func paths(in exclusion: String) -> (file: String, context: String?)? {

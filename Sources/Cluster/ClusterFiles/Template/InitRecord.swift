@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import Posix
 
@@ -66,17 +67,17 @@ package struct InitRecord {
 
     /// Copies the node's files that are not as the template has made them.
     package func saveFiles(besides template: [NodeFile]) throws(SystemCallError) {
-        let originals = Dictionary(template.map { ($0.path, $0) }) { first, _ in first }
+        let originals = PathMap(template, by: \.path)
         let own = [NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord]
         try Tree.deleteAny(copies)
         try Directory.create(copies, mode: 0o700)
         try Self.copy(from: folder, to: copies) { file throws(SystemCallError) in
             if own.contains(file) || NodeTemplate.isLog(file) { return true }
             let info = try FileInfo(at: "\(folder)/\(file)")
-            guard let original = originals[file], info.kind == .regular, info.mode == original.mode,
-                info.sizeInBytes == original.contents.count
-            else { return false }
-            return try File.read("\(folder)/\(file)", limitInBytes: original.contents.count + 1) == original.contents
+            guard let original = originals[file], info.kind == .regular, info.mode == original.mode else {
+                return false
+            }
+            return original.hasCopy(in: folder)
         }
     }
 

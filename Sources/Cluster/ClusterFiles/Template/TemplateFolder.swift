@@ -1,45 +1,27 @@
 import Basics
 import ClusterConfig
 import ControlAPI
-import Glibc
 import Posix
 
-// How a template on disk becomes a node's folder.
+// How a template on disk becomes a node's folder, under `up` and in an export.
 //
-//     TemplateWalk     reads the template's folder
-//     TemplateListing  finds the files of a template that is a list; DockerIgnore is one way to leave some out
-//     TemplateFolder   has NodeTemplate fill in the placeholders, and writes the resulting NodeFiles
-//     InstalledFiles   records what was written, so that an update replaces no file that the user has edited
+//     TemplateListing  walks the template; TemplateSearch decides about each file, with the help of DockerIgnore
+//     TemplateFolder   adds the files' fingerprints, and has NodeTemplate fill in the placeholders for each node
+//     InstalledFiles   writes the resulting NodeFiles and records them, so that an update replaces no edited file
 //     InitRecord       keeps the id that the hook `init` has printed, and the files that it has made
 
-/// The template of the nodes, with the permissions of its files.
+/// The manifest of a template. Only `.env` and the files with placeholders are kept in memory.
 package struct TemplateFolder: Sendable {
     package let plan: TemplatePlan
-    package let template: NodeTemplate
-    /// The permission bits of the files, by path in a node's folder.
-    private let modes: [String: UInt32]
-    /// The template's files by their path in a node's folder, except those that nodes write themselves.
-    private var sources: [String: FileVersion]
-
-    private struct FileVersion: Equatable, Sendable {
-        let fingerprint: Fingerprint
-        /// Whether a node's copy differs from it, because placeholders are replaced.
-        let isRendered: Bool
-
-        func record(of contents: [UInt8]) -> NodeFile.Record {
-            NodeFile.Record(source: fingerprint, content: isRendered ? Fingerprint(of: contents) : fingerprint)
-        }
-    }
-
-    /// The files when they were read.
-    private var versions: [TemplateWalk.Entry] = []
-    private var structure: [NodeFile] = []
-    /// What was found in the project; nil unless the template is a list.
+    /// Nil if there is no such folder, and the template is the built-in or an empty one.
     package private(set) var listing: TemplateListing?
+    package let template: NodeTemplate
+    /// What is the same in every node; each folder before its contents.
+    package let copies: [NodeFile]
+    /// The files of ``template`` before their placeholders are replaced, by their paths in a node's folder.
+    private let texts: PathMap<NodeFile>
     /// The names in a `.env` that was copied from the project. That file is only for the program to read, as in an image.
-    package private(set) var copiedVariables: Set<String> = []
-    /// False if there is no such folder, and the template is the built-in or an empty one.
-    package private(set) var isOnDisk = false
+    package let copiedVariables: Set<String>
 
     /// Which changes of files make it worth reading a template again.
     package enum Interest {
@@ -51,162 +33,154 @@ package struct TemplateFolder: Sendable {
 
     /// Loads the configured files, or the built-in template if the default folder does not exist.
     package static func load(_ plan: TemplatePlan, _ layout: Layout) throws(APIError) -> TemplateFolder {
-        guard let name = plan.folder else { return try load(list: plan, layout) }
-        var walk = TemplateWalk(name, in: layout)
-        if plan == .usual, try !walk.exists() { return try builtIn() }
-        if plan == .empty, try !walk.exists() { return try make([], modes: [:], plan) }
-        try walk.list()
-        try walk.readAll()
-        var template = try make(walk.files, modes: walk.modes, plan)
-        template.versions = walk.entries
-        template.structure = walk.structure
-        template.isOnDisk = true
-        return template
+        try TemplateFolder(plan, list(plan, layout))
     }
 
-    private static func load(list plan: TemplatePlan, _ layout: Layout) throws(APIError) -> TemplateFolder {
-        let listing = try TemplateListing(plan.entries, in: layout)
-        if let missing = listing.missingParts.first {
-            throw APIError(
-                .configuration,
-                "`template` copies `\(layout.name(of: missing.source))`, which does not exist; "
-                    + "create or build it, or delete its entry from `template`"
+    /// Returns the template as it is on the disk now; nil if no change is of interest. Reads only the changed files.
+    ///
+    /// - Parameter interest: nil to take every change.
+    package mutating func reloaded(in layout: Layout, for interest: Interest?) throws(APIError) -> TemplateFolder? {
+        if listing?.snapshot.isCurrent(in: layout) == true { return nil }
+        let now = try Self.list(plan, layout)
+        // The new listing has a newer snapshot.
+        if let now, now.files == listing?.files, now.omitted == listing?.omitted, now.missingSources.isEmpty {
+            listing = now
+        }
+        if let interest, isCurrent(now, for: interest) { return nil }
+        return try TemplateFolder(plan, now, reusing: copies)
+    }
+
+    private static func list(_ plan: TemplatePlan, _ layout: Layout) throws(APIError) -> TemplateListing? {
+        if let name = plan.folder, plan == .usual || plan == .empty {
+            let info = try withAPIError(.configuration, "cannot read the template `\(name)`") {
+                try FileInfo.ifExists(at: layout.path(of: name), followingLinks: true)
+            }
+            if info == nil { return nil }
+        }
+        return try TemplateListing(plan, in: layout)
+    }
+
+    /// - Parameters:
+    ///   - earlier: files whose fingerprints are known.
+    ///   - isCompared: false if the files only fill a new folder, which computes the fingerprints as it copies.
+    package init(
+        _ plan: TemplatePlan,
+        _ listing: TemplateListing?,
+        reusing earlier: [NodeFile] = [],
+        isCompared: Bool = true
+    ) throws(APIError) {
+        try listing?.requireSources()
+        let listed = listing?.sortedFiles ?? []
+        if let listing, listed.reduce(0, { $0 + ($1.original?.sizeInBytes ?? 0) }) > TemplateListing.maxBytes {
+            throw listing.tooLarge(plan, "\(TemplateListing.maxBytes >> 20) MiB", weight: \.sizeInBytes)
+        }
+        let known = PathMap(earlier, by: \.path)
+        var copies: [NodeFile] = []
+        var files = listing == nil && plan == .usual ? DefaultTemplate.files : []
+        for var file in listed {
+            let isText =
+                file.path == NodeTemplate.settingsFile || plan.folder != nil && file.path.hasSuffix(TemplateFile.ending)
+            if file.kind == .regular, isText {
+                guard let contents = try Self.read(file) else { continue }
+                files.append(TemplateFile(path: file.path, contents: contents))
+                continue
+            }
+            let isData = file.isInitialData || listing?.dataFolders.contains(file.path) == true
+            if !isData, file.kind == .folder {
+                file.record = NodeFile.Record(source: .folder)
+            } else if !isData, file.kind == .regular, !NodeTemplate.isWrittenByNodes(file.path) {
+                file.record = known[file.path].flatMap { $0.original == file.original ? $0.record : nil }
+                if file.record == nil, let contents = isCompared ? try Self.read(file) : [] {
+                    file.record = NodeFile.Record(source: Fingerprint(of: contents))
+                }
+            }
+            copies.append(file)
+        }
+        do {
+            template = try NodeTemplate(files: files, besides: copies.filter { $0.kind == .regular }.map(\.path))
+        } catch {
+            throw APIError(.configuration, Sentence(plan.describe(error)))
+        }
+        // Every node has a `.env` with its own port, even if the template has none.
+        let texts = ([TemplateFile(path: NodeTemplate.settingsFile, contents: [])] + files).map { file in
+            let isReplaced = !NodeTemplate.isWrittenByNodes(file.outputPath)
+            return NodeFile(
+                path: file.outputPath,
+                mode: listing?.files[file.path]?.mode ?? NodeFile.ordinaryMode,
+                record: isReplaced ? NodeFile.Record(source: Fingerprint(of: file.contents)) : nil
             )
         }
-        guard listing.files.values.reduce(0, { $0 + $1.info.sizeInBytes }) <= TemplateWalk.maxBytes else {
-            throw listing.tooLarge("\(TemplateWalk.maxBytes >> 20) MiB", weight: \.info.sizeInBytes)
-        }
-        var files: [TemplateFile] = []
-        for (path, file) in listing.files {
-            do throws(SystemCallError) {
-                let contents = try File.read(file.source, limitInBytes: TemplateWalk.maxBytes)
-                files.append(TemplateFile(path: path, contents: contents, isVerbatim: true))
-            } catch  where !error.isNoSuchPath {
-                throw APIError(.configuration, "`template` copies a file that cannot be read: \(error)")
-            } catch {
-                // The file was deleted after the listing, so the next comparison reads the template again.
-            }
-        }
-        var template = try make(files, modes: listing.files.mapValues { $0.info.mode & 0o777 | 0o600 }, plan)
-        template.structure =
-            listing.folders.sorted(on: \.key).map { NodeFile(path: $0, contents: [], kind: .folder, mode: $1) }
-            + listing.dependencies.sorted(on: \.key).map { NodeFile(linkAt: $0, to: layout.name(of: $1)) }
-        for (path, file) in listing.files where file.isInitialData { template.sources[path] = nil }
-        template.listing = listing
-        template.isOnDisk = true
-        let settings = files.first { $0.path == NodeTemplate.settingsFile }
-        template.copiedVariables = Set(DotEnv(settings?.contents ?? []).values.keys).subtracting(["PORT"])
-        return template
+        self.plan = plan
+        self.listing = listing
+        self.copies = copies
+        self.texts = PathMap(texts, by: \.path)
+        let settings = plan.folder == nil ? files.first?.contents : nil
+        copiedVariables = Set(DotEnv(settings ?? []).values.keys).subtracting(["PORT"])
     }
 
-    /// Returns whether the disk still has these files, without reading them.
-    package func isCurrent(in layout: Layout, for interest: Interest) throws(APIError) -> Bool {
-        guard let name = plan.folder else { return try isListingCurrent(in: layout, for: interest) }
-        var walk = TemplateWalk(name, in: layout)
-        guard isOnDisk else { return try !walk.exists() }
-        try walk.list()
-        let takesData = interest == .edits || !walk.isNode
-        let counts = { (file: TemplateWalk.Entry) in
-            !NodeTemplate.isWrittenByNodes(file.path)
-                && (takesData || NameHint(file.path) == .settings || FileKind.isCode(file.path, mode: file.info.mode))
-        }
-        return walk.entries.filter(counts) == versions.filter(counts) && (walk.isNode || walk.structure == structure)
+    /// Returns nil if the file was deleted after the listing. The next comparison then reads the template again.
+    private static func read(_ file: NodeFile) throws(APIError) -> [UInt8]? {
+        try withAPIError(.configuration, "`template` copies a file that cannot be read") { try file.original?.read() }
     }
 
-    private func isListingCurrent(in layout: Layout, for interest: Interest) throws(APIError) -> Bool {
-        let now = try TemplateListing(plan.entries, in: layout)
-        func files(of listing: TemplateListing?) -> [String: TemplateListing.CopiedFile]? {
-            listing?.files.filter { interest == .edits || !NameHint.isTransient($0.key) }
+    private func isCurrent(_ now: TemplateListing?, for interest: Interest) -> Bool {
+        guard let listing, let now else { return listing == nil && now == nil }
+        guard now.missingSources.isEmpty, interest == .sources || now.omitted == listing.omitted else { return false }
+        if now.files == listing.files { return true }
+        func counts(_ file: NodeFile) -> Bool {
+            guard file.kind == .regular else { return !plan.isOriginal }
+            if plan.folder == nil { return interest == .edits || !NameHint.isTransient(file.path) }
+            if NodeTemplate.isWrittenByNodes(file.path) { return false }
+            let isSource = NameHint(file.path) == .settings || FileKind.isCode(file.path, mode: file.mode)
+            return interest == .edits || !plan.isOriginal || isSource
         }
-        return files(of: now) == files(of: listing) && now.folders == listing?.folders
-            && now.dependencies == listing?.dependencies && now.missingParts.isEmpty
+        return !now.files.contains { listing.files[$0] != $1 && counts($1) }
+            && !listing.files.contains { now.files[$0] == nil && counts($1) }
     }
 
     /// The absolute paths of the project's files and folders in which a change may make a node out of date.
     package var pathsInProject: [String] {
-        guard let listing else { return [] }
-        return listing.files.values.map(\.source).filter { !NameHint.isTransient($0) } + listing.searchedFolders
+        copies.compactMap(\.original?.path).filter { !NameHint.isTransient($0) }
+            + (listing?.searchedFolders.sorted() ?? [])
+            + [listing?.files[NodeTemplate.settingsFile]?.original?.path].compactMap(\.self)
     }
 
     /// Whether both give a node the same files, apart from those that nodes write themselves.
     package func hasSameSources(as other: TemplateFolder) -> Bool {
-        sources == other.sources && modes == other.modes && structure == other.structure && isOnDisk == other.isOnDisk
-    }
-
-    /// Returns the template that comes with the supervisor.
-    package static func builtIn() throws(APIError) -> TemplateFolder {
-        try make(DefaultTemplate.files, modes: [:], .usual)
+        let counts = { (file: NodeFile) in file.record != nil || file.kind != .regular }
+        return texts == other.texts && (listing == nil) == (other.listing == nil)
+            && copies.filter(counts).elementsEqual(other.copies.filter(counts)) {
+                $0.path.utf8.elementsEqual($1.path.utf8)
+                    && ($0.kind, $0.mode, $0.record) == ($1.kind, $1.mode, $1.record)
+            }
     }
 
     package func mode(of path: String) -> UInt32 {
-        modes[path] ?? NodeFile.ordinaryMode
+        (texts[path] ?? listing?.files[path])?.mode ?? NodeFile.ordinaryMode
     }
 
     /// Whether the path is a link in every node's folder, or leads through one.
     package func isLinked(_ path: String) -> Bool {
         for case .link(_, let target) in plan.entries where path.isWithin(target) { return true }
-        return structure.contains { $0.kind != .folder && "\(path)/".hasPrefix("\($0.path)/") }
-    }
-
-    /// Copies a template into an existing folder, with its placeholders.
-    package static func copy(
-        _ name: String,
-        _ layout: Layout,
-        to folder: String,
-        except isLeftOut: (String) -> Bool
-    ) throws(APIError) {
-        var walk = TemplateWalk(name, in: layout)
-        try walk.list()
-        try walk.readAll()
-        let files = walk.files.map {
-            NodeFile(path: $0.path, contents: $0.contents, mode: walk.modes[$0.outputPath] ?? NodeFile.ordinaryMode)
-        }
-        try withAPIError(.internalError, "cannot copy \(name)") {
-            for file in walk.structure + files where !isLeftOut(file.path) { try file.create(in: folder) }
-        }
+        return copies.contains { if case .link = $0.kind { path.isWithin($0.path) } else { false } }
     }
 
     /// Returns the files of one node's folder.
     package func render(_ values: TemplateValues) throws(APIError) -> [NodeFile] {
-        let roster = NodeRoster(values.nodes)
-        let links = values.node.templateLinks.map { NodeFile(linkAt: $0.target, to: $0.source) }
-        do {
-            return try structure + links
-                + template.render(values).map { file in
-                    NodeFile(
-                        path: file.path,
-                        contents: file.contents,
-                        mode: mode(of: file.path),
-                        record: sources[file.path]?.record(of: file.contents),
-                        roster: sources[file.path]?.isRendered == true ? roster : nil
-                    )
-                }
-        } catch {
-            throw APIError(.configuration, Sentence(plan.describe(error)))
-        }
+        try copies + values.node.templateLinks.map { NodeFile(linkAt: $0.target, to: $0.source) } + renderTexts(values)
     }
 
-    private static func make(
-        _ files: [TemplateFile],
-        modes: [String: UInt32],
-        _ plan: TemplatePlan
-    ) throws(APIError) -> TemplateFolder {
+    /// Returns `.env` and the files with placeholders.
+    package func renderTexts(_ values: TemplateValues) throws(APIError) -> [NodeFile] {
+        let roster = NodeRoster(values.nodes)
         do {
-            let template = try NodeTemplate(files: files)
-            // Every node has a `.env` with its own port, even if the template has none.
-            var sources = [NodeTemplate.settingsFile: FileVersion(fingerprint: Fingerprint(of: []), isRendered: true)]
-            for file in files where !NodeTemplate.isWrittenByNodes(file.outputPath) {
-                sources[file.outputPath] = FileVersion(
-                    fingerprint: Fingerprint(of: file.contents),
-                    isRendered: file.isRendered || file.outputPath == NodeTemplate.settingsFile
-                )
+            return try template.render(values).compactMap { rendered in
+                var file = texts[rendered.path]
+                file?.contents = rendered.contents
+                file?.record?.content = Fingerprint(of: rendered.contents)
+                if file?.record != nil { file?.roster = roster }
+                return file
             }
-            return TemplateFolder(
-                plan: plan,
-                template: template,
-                modes: modes,
-                sources: sources
-            )
         } catch {
             throw APIError(.configuration, Sentence(plan.describe(error)))
         }

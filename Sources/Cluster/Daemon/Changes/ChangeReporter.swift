@@ -88,7 +88,7 @@ package final class ChangeReporter {
     ) {
         let programs = compared.map(\.diff.program)
         let templatePaths = latest.plan.templates.flatMap(finder.store.pathsInProject)
-        comparison.paths = Set(programs.flatMap(\.paths) + templatePaths).sorted()
+        comparison.paths = Set(programs.flatMap(\.paths)).sorted() + templatePaths
         comparison.outputs = Set(programs.flatMap(\.outputs)).subtracting(comparison.paths).sorted()
         comparison.unresolved = Set(programs.flatMap(\.unresolved)).sorted()
         for each in compared {

@@ -56,6 +56,7 @@ package final class UpOperation {
         answer.notes = notes.onRenames + onJobs + (isAdd ? onOldFiles : executor.hooks.notesOnMissingSetup(in: new))
         answer.notes +=
             notes.onSides(of: parts.network.faults) + notes.onOrderOfRoles(after: earlierPlan) + notes.onTwins
+        answer.notes += executor.copier.store.takeOmissions().map { Sentence($0) }
         return answer
     }
 }

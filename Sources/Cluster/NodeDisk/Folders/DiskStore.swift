@@ -139,6 +139,8 @@ package final class DiskStore: NodeStore {
         template.folder == nil ? (try? templates.named(template))?.pathsInProject ?? [] : []
     }
 
+    package func takeOmissions() -> [String] { templates.takeOmissions() }
+
     package func changedFiles(
         of node: StoredNode,
         among all: @autoclosure () -> [NodeSettings],
@@ -156,10 +158,10 @@ package final class DiskStore: NodeStore {
         let template = try templates.named(node.settings.template)
         let rules = FileChanges.Rules(
             isClone: original != nil,
-            isFromProject: template.listing != nil,
+            isFromProject: template.plan.folder == nil,
             // A node that awaits its id lacks the files with ids, and the user's own clones lose nothing.
             deletes: !node.settings.awaitsID && node.folder != .original
-                && (template.isOnDisk || template.plan == .empty)
+                && (template.listing != nil || template.plan == .empty)
         )
         let changes = try withAPIError(.internalError, "cannot compare \(node: node.name) with the template") {
             () throws -> FileChanges in
@@ -176,16 +178,10 @@ package final class DiskStore: NodeStore {
     package func forgetComparison(of node: StoredNode) { compared.forget(node.settings.name) }
 
     package func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
-        if changes.written.isEmpty, changes.deleted.isEmpty, changes.spared.isEmpty, !changes.isUnfinished { return }
+        if changes.isEmpty { return }
         compared.forget(node.settings.name)
         try withAPIError(.internalError, "cannot copy the template's changes to \(node: node.name)") {
-            try InstalledFiles.install(
-                changes.written,
-                deleting: changes.deleted,
-                sparing: changes.spared,
-                completesCopy: changes.isUnfinished,
-                in: layout.nodePath(node.name)
-            )
+            try changes.apply(to: layout.nodePath(node.name))
         }
         bringToDisk([node.name])
     }

@@ -28,22 +28,23 @@ extension FileChanges {
         let installed = InstalledFiles(in: folder)
         isUnfinished = installed.isUnfinished
         var journals = Journals(in: folder, installed)
-        var earlier: [String: Fingerprint]?
+        var earlier: PathMap<Fingerprint>?
         if let roster = installed.roster, files.contains(where: { $0.roster ?? roster != roster }) {
-            earlier = [:]
+            earlier = PathMap()
             for file in try render(roster) { earlier?[file.path] = file.record?.content }
         }
-        if rules.deletes {
-            try findDeleted(in: folder, installed, besides: Set(files.filter { $0.kind != .folder }.map(\.path)), rules)
+        if rules.deletes { try findDeleted(in: folder, installed, besides: PathMap(files, by: \.path), rules) }
+        let deleted = PathMap(deleted, by: \.self)
+        for file in files where file.kind == .folder && !file.isInitialData && !rules.isClone {
+            // A folder that the node has deleted stays deleted, like a file. A data folder has no record, and comes back.
+            if file.record != nil, installed.files[file.path] == file.record { continue }
+            let present = deleted[file.path] == nil ? try FileInfo.ifExists(at: "\(folder)/\(file.path)")?.kind : nil
+            guard present == nil || present == .folder && file.record != nil else { continue }
+            let isFree = try installed.mayReplace(file.path, in: folder, by: .folder)
+            if isFree || Self.isMadeRoomFor(file.path, in: folder, by: deleted) { incidental.append(file) }
         }
-        for file in files {
-            guard let new = file.record else {
-                guard file.kind == .folder, !rules.isClone else { continue }
-                let isMissing =
-                    try FileInfo.ifExists(at: "\(folder)/\(file.path)") == nil || deleted.contains(file.path)
-                if isMissing, try installed.mayReplace(file.path, in: folder) { incidental.append(file) }
-                continue
-            }
+        for file in files where file.kind != .folder {
+            guard let new = file.record else { continue }
             let old = installed.files[file.path]
             let lacksMode = try Self.lacksMode(of: file, in: folder)
             if old?.content == new.content, !lacksMode { continue }
@@ -54,7 +55,8 @@ extension FileChanges {
             let isData = rules.isClone && !file.isSource || rules.isFromProject && NameHint.isTransient(file.path)
             let isEdit = lacksMode || !isOnlyRelisted && !isData
             let isFree =
-                try installed.mayReplace(file.path, in: folder, by: new.content) || isMadeRoomFor(file.path, in: folder)
+                try installed.mayReplace(file.path, in: folder, by: new.content)
+                || Self.isMadeRoomFor(file.path, in: folder, by: deleted)
             if isFree, try !journals.protect(file.path) {
                 if isEdit { edited.append(file) } else { incidental.append(file) }
             } else if !isData, old?.content != new.content {
@@ -77,19 +79,29 @@ extension FileChanges {
     }
 
     /// Whether only deleted files are in the way, because a file of the template has become a folder or the reverse.
-    private func isMadeRoomFor(_ path: String, in folder: String) -> Bool {
-        deleted.contains(where: path.isBelow)
-            || (try? Directory.list("\(folder)/\(path)"))?.allSatisfy { deleted.contains("\(path)/\($0)") } == true
+    private static func isMadeRoomFor(_ path: String, in folder: String, by deleted: PathMap<String>) -> Bool {
+        File.ancestry(of: "/\(path)").contains { deleted[String(Substring($0.utf8.dropFirst()))] != nil }
+            || isEmptied(path, in: folder, by: deleted)
+    }
+
+    /// Whether a path is a folder in which only empty folders remain after the deletion.
+    private static func isEmptied(_ path: String, in folder: String, by deleted: PathMap<String>) -> Bool {
+        guard (try? FileInfo(at: "\(folder)/\(path)"))?.kind == .folder else { return false }
+        let inner = try? Directory.list("\(folder)/\(path)").map { "\(path)/\($0)" }
+        return inner?.allSatisfy { deleted[$0] != nil || isEmptied($0, in: folder, by: deleted) } == true
     }
 
     private mutating func findDeleted(
         in folder: String,
         _ installed: InstalledFiles,
-        besides present: Set<String>,
+        besides present: PathMap<NodeFile>,
         _ rules: Rules
     ) throws(SystemCallError) {
         var journals = Journals(in: folder, installed)
-        for path in installed.files.keys.sorted() where !present.contains(path) {
+        let gone = installed.files.filter { path, old in
+            present[path].map { ($0.kind == .folder) != (old.content == .folder) } ?? true
+        }
+        for path in gone.filter({ $1.content != .folder }).map(\.path).sorted() {
             guard !rules.isClone || FileKind.isCode(path), !rules.isFromProject || !NameHint.isTransient(path),
                 !path.split(separator: "/").contains(where: { $0 == ".." || NameHint(String($0)) == .litter }),
                 try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
@@ -106,13 +118,38 @@ extension FileChanges {
             let path = place == "." ? folder : "\(folder)/\(place)"
             let isNew = { (name: String) in
                 installed.files["\(place)/\(name)"] == nil && NameHint(name) != .litter
-                    && !installed.files.keys.contains { $0.isBelow("\(place)/\(name)") }
+                    && !installed.files.paths.contains { $0.isBelow("\(place)/\(name)") }
             }
             return spared.contains { File.split($0).folder == place }
                 || path != folder && ((try? Directory.list(path)) ?? []).contains(where: isNew)
         }
         let data = deleted.filter { inUse.contains(File.split($0).folder) && !FileKind.isCode($0) }
-        deleted.removeAll(where: data.contains)
+        let staying = PathMap(data, by: \.self)
+        deleted.removeAll { staying[$0] != nil }
         spared += data
+        // A folder goes only as a whole, because a database also needs its empty folders.
+        let folders = PathMap(gone.filter { $1.content == .folder && !rules.isClone }.map(\.path), by: \.self)
+        let leaving = PathMap(deleted, by: \.self)
+        for path in folders.paths.sorted() where folders[File.split(path).folder] == nil {
+            guard try installed.mayReplace(path, in: folder, by: .folder) else { continue }
+            let isMissing = try FileInfo.ifExists(at: "\(folder)/\(path)") == nil
+            if isMissing || Self.isEmptied(path, in: folder, by: leaving) { emptied.append(path) }
+        }
+    }
+}
+
+extension FileChanges {
+    /// Whether applying the changes would do nothing.
+    var isEmpty: Bool { written.isEmpty && deleted.isEmpty && emptied.isEmpty && spared.isEmpty && !isUnfinished }
+
+    func apply(to folder: String) throws(SystemCallError) {
+        try InstalledFiles.install(
+            written,
+            deleting: deleted,
+            emptying: emptied,
+            sparing: spared,
+            completesCopy: isUnfinished,
+            in: folder
+        )
     }
 }

@@ -35,7 +35,8 @@ package enum FolderAccess {
         // The program may have given the whole folder to its server.
         let ownerOfCluster = try FileInfo(at: "\(folder)/..").uid
         guard info.uid == 0 || info.uid == ownerOfCluster else { return }
-        var template = Set(InstalledFiles(in: folder).files.keys.filter { !NodeFile.isPrivate($0) }.map { "/\($0)" })
+        let copies = InstalledFiles(in: folder).files.filter { $1.content != .folder && !NodeFile.isPrivate($0) }
+        var template = Set(copies.map { "/\($0.path)" })
         template.formUnion(template.flatMap(File.ancestry))
         try closeEntries(of: "", in: folder, besides: template, owners: [0, ownerOfCluster])
         try ifSupported { () throws(SystemCallError) in

@@ -43,7 +43,7 @@ struct HandMadeClone {
     private func edited(among files: [NodeFile]) throws(SystemCallError) -> [String] {
         let installed = InstalledFiles(in: folder)
         var edited: [String] = []
-        for file in files where !isAsInOriginal(file) {
+        for file in files where !file.hasCopy(in: folder) {
             if try !installed.mayReplace(file.path, in: folder) { edited.append(file.path) }
         }
         return edited
@@ -57,19 +57,15 @@ struct HandMadeClone {
         var added: [String] = []
         for file in files {
             if try !exists(file), try installed.mayReplace(file.path, in: folder) {
-                try file.create(in: folder)
+                guard let written = try file.create(in: folder) else { continue }
                 added.append(file.path)
-                installed.insert(file)
-            } else if installed.files[file.path] == nil || isAsInOriginal(file) {
+                installed.insert(written)
+            } else if installed.files[file.path] == nil || file.hasCopy(in: folder) {
                 installed.insert(file)
             }
         }
         try installed.write(in: folder)
         return added
-    }
-
-    private func isAsInOriginal(_ file: NodeFile) -> Bool {
-        (try? File.read("\(folder)/\(file.path)", limitInBytes: file.contents.count + 1)) == file.contents
     }
 
     private func exists(_ file: NodeFile) throws(SystemCallError) -> Bool {

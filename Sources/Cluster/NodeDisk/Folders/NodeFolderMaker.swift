@@ -105,7 +105,7 @@ struct NodeFolderMaker {
         do {
             try Directory.create(path, mode: FolderAccess.closedMode)
             let identity = try FolderIdentity.mark(path, role: role, hostName: hostName)
-            try fill(path, with: files)
+            try InstalledFiles.fill(path, with: files)
             return identity
         } catch {
             // Report the first error; the next start deletes the leftovers.
@@ -141,17 +141,7 @@ struct NodeFolderMaker {
     {
         let path = layout.nodePath(name)
         try Tree.empty(path) { $0 == FolderIdentity.fileName || isKept($0) }
-        try fill(path, with: files)
-    }
-
-    /// Writes the files, and a record of them with which an update can tell whether the node has changed its copies.
-    private func fill(_ path: String, with files: [NodeFile]) throws(SystemCallError) {
-        var installed = InstalledFiles()
-        for file in files {
-            try file.create(in: path)
-            installed.insert(file)
-        }
-        try installed.write(in: path)
+        try InstalledFiles.fill(path, with: files)
     }
 
     /// Gives the prepared folders the files of the hook `setup` that `down` has saved.

@@ -45,10 +45,12 @@ package protocol NodeStore: AnyObject {
     )
         throws(APIError)
 
-    /// - Parameter interest: nil to read it even if no file seems to have changed.
+    /// - Parameter interest: nil to take every change.
     func reloadTemplate(_ template: TemplatePlan, for interest: TemplateFolder.Interest?) throws(APIError)
     /// Returns the project's files and folders that a template has listed when it was last read.
     func pathsInProject(of template: TemplatePlan) -> [String]
+    /// Returns the sentences that name what the templates leave out. Each sentence is returned only once.
+    func takeOmissions() -> [String]
     /// Fills in the template for a node, and compares the result with the node's folder.
     func changedFiles(
         of node: StoredNode,

@@ -8,20 +8,26 @@ package final class Templates {
     private var loaded: [TemplatePlan: TemplateFolder] = [:]
     /// Increases whenever a template's files change, so that caches can tell when they are stale.
     private(set) var revision = 0
+    private var reportedOmissions: Set<String> = []
 
     package init(_ templates: [TemplateFolder], _ layout: Layout) {
         for template in templates { loaded[template.plan] = template }
         self.layout = layout
     }
 
-    /// - Parameter interest: nil to read the template even if no file seems to have changed.
+    /// - Parameter interest: nil to take every change.
     @discardableResult
     func reload(_ plan: TemplatePlan, for interest: TemplateFolder.Interest?) throws(APIError) -> TemplateFolder {
         let old = loaded[plan]
-        if let interest, let old, try old.isCurrent(in: layout, for: interest) { return old }
-        let new = try TemplateFolder.load(plan, layout)
+        let new: TemplateFolder
+        if old != nil {
+            guard let changed = try loaded[plan]?.reloaded(in: layout, for: interest) else { return try named(plan) }
+            new = changed
+        } else {
+            new = try TemplateFolder.load(plan, layout)
+        }
         // A checkout of another branch must not give the nodes the built-in template.
-        if old?.isOnDisk == true, !new.isOnDisk, let name = plan.folder {
+        if old?.listing != nil, new.listing == nil, let name = plan.folder {
             throw APIError(
                 .configuration,
                 "the template \(name) is gone; put it back, or write `template: none` into cluster.yaml"
@@ -35,6 +41,12 @@ package final class Templates {
     /// Returns a template, and reads it only if it is new.
     package func named(_ plan: TemplatePlan) throws(APIError) -> TemplateFolder {
         if let known = loaded[plan] { known } else { try reload(plan, for: nil) }
+    }
+
+    func takeOmissions() -> [String] {
+        let new = Set(loaded.values.flatMap { $0.listing?.omissions ?? [] }).subtracting(reportedOmissions)
+        reportedOmissions.formUnion(new)
+        return new.sorted()
     }
 
     func files(of node: NodeSettings, among all: [NodeSettings]) throws(APIError) -> [NodeFile] {

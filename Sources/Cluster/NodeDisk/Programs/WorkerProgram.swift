@@ -91,7 +91,9 @@ private struct ProgramSearch: Hashable {
         let inFolder = name.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
         if inFolder.hasPrefix("..") || template.isLinked(inFolder) { return }
         guard template.template.outputPaths.contains(inFolder) else {
-            if template.listing != nil { throw missing("`template` does not copy a file of that name; build it first") }
+            if template.plan.folder == nil {
+                throw missing("`template` does not copy a file of that name; build it first")
+            }
             throw missing(
                 "each node runs in its own folder, which has no such file. "
                     + "To run a program that is beside cluster.yaml, begin its path with ../"

@@ -9,6 +9,8 @@ package struct FileChanges {
     package var incidental: [NodeFile] = []
     /// The paths that have left the template.
     package var deleted: [String] = []
+    /// The folders that have left the template, and contain nothing of the node's. Removing them causes no restart.
+    package var emptied: [String] = []
     /// The paths that would be among the edited ones, if their copies had not been changed.
     package var kept: [String] = []
     /// The same for lists after `add` and `remove`.

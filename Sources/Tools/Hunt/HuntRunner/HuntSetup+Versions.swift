@@ -87,8 +87,7 @@ extension HuntSetup {
             } else if let template = role.template.folder {
                 "\(layout.path(of: template))/\(word)"
             } else {
-                (try? TemplateListing(role.template.entries, in: layout))?.files[String(word.trimmingPrefix("./"))]?
-                    .source
+                (try? TemplateListing(role.template, in: layout))?.sources[String(word.trimmingPrefix("./"))]
             }
         let path = "\(layout.directory)/\(word)"
         guard !word.hasPrefix("/"), !role.worker.command.contains(word), inNode.map(isFile) != true, isFile(path) else {

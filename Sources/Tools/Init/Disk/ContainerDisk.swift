@@ -157,7 +157,7 @@ struct ContainerDisk {
         let target = pathInNode(copy.target)
         let path = source.rebased(copy.source)
         return .copy(
-            source: Draft.literal(path == TemplatePlan.nameOfNone ? "./\(path)" : path),
+            source: Draft.literal(path == TemplatePlan.nameOfNone || path.hasPrefix("!") ? "./\(path)" : path),
             target: copy.entersFolder && target != "." && !source.isFolder(copy.source) ? "\(target)/" : target
         )
     }

@@ -10,9 +10,9 @@ struct DependencyFolderTests {
     @Test(arguments: [
         // The name, and whether the folder is never the user's, may be foreign, is an installation, and is linked.
         ("node_modules", [true, true, true, true]),
-        ("site-packages", [true, true, true, false]),
-        ("dist-packages", [true, true, true, false]),
-        ("__pycache__", [true, true, true, false]),
+        ("site-packages", [true, true, true, true]),
+        ("dist-packages", [true, true, true, true]),
+        ("__pycache__", [true, true, true, true]),
         ("vendor", [false, true, true, true]),
         ("venv", [false, true, true, false]),
         (".venv", [false, true, true, false]),

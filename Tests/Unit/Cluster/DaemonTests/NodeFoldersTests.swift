@@ -132,7 +132,7 @@ import Testing
             #expect(InstalledFiles(in: path).isUnfinished)
             try InstalledFiles.install([], completesCopy: true, in: path)
             #expect(!InstalledFiles(in: path).isUnfinished)
-            #expect(Set(InstalledFiles(in: path).files.keys) == ["a", "c"])
+            #expect(Set(InstalledFiles(in: path).files.paths) == ["a", "c"])
         }
     }
 

@@ -60,7 +60,7 @@ struct ProgramDigest {
         var files = Array(tree.files.keys)
         for template in cluster.templates where template.folder == nil {
             // The start of the first copy reports a list that cannot be read.
-            let listed = (try? TemplateListing(template.entries, in: layout))?.files.values.map(\.source) ?? []
+            let listed = (try? TemplateListing(template, in: layout))?.sources.map(\.value) ?? []
             files += listed.filter { FileKind.isCodeOrSettings($0) || File.beginsLikeProgram($0) }
         }
         if cluster.guessesSources {

@@ -243,6 +243,7 @@ extension SimulatedMachine: NodeStore {
     func forgetComparison(of node: StoredNode) {}
     func movePort(of node: StoredNode, from old: Int, to new: Int) {}
     func reloadTemplate(_ template: TemplatePlan, for interest: TemplateFolder.Interest?) {}
+    func takeOmissions() -> [String] { [] }
     func pathsInProject(of template: TemplatePlan) -> [String] { [] }
     func requireOwnFolders(of nodes: [StoredNode]) {}
     func wipe(_ node: StoredNode, among all: [NodeSettings]) {}

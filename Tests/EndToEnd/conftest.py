@@ -33,9 +33,17 @@ def pytest_sessionstart() -> None:
         pytest.exit(f"no executable at {SUPERVISOR}: swift build -c release, or set SUPERVISOR", returncode=2)
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Puts long files first, so that no worker begins one when the others are about to finish."""
-    counts = Counter(item.path for item in items)
+    """Samples the tables of cases. Puts long files first, so that no worker begins one when the others are about to finish."""
+    cases: Counter[str] = Counter()
+    for item in items:
+        if item.get_closest_marker("sampled") and not item.get_closest_marker("long"):
+            test = item.nodeid.partition("[")[0]
+            if cases[test] % 3:
+                item.add_marker("long")
+            cases[test] += 1
+    counts = Counter(item.path for item in items if not item.get_closest_marker("long"))
     items.sort(key=lambda item: (item.path.name not in SLOW_FILES, -counts[item.path]))
 
 

@@ -74,6 +74,7 @@ def test_up_neither_builds_nor_adopts_after_the_daemon_was_killed(new_cluster):
     cluster = new_cluster("hooks: {build: [sh, -c, 'echo built >> builds']}")
     cluster.do("up", 2)
     orphan(cluster)
+    eventually(lambda: len(cluster.processes()) == 2, "the new folders are on the disk")
     before = snapshot(cluster)
     for command, code in ("up", 1), ("up --recover", 1), ("daemon", 1), ("status", 3), ("add", 3):
         result = cluster.run(*command.split())

@@ -117,6 +117,7 @@ def mistaken(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[int, Fut
 
 
 @pytest.mark.parametrize("number", MISTAKES)
+@pytest.mark.sampled
 def test_each_mistake_is_found_by_its_rule_and_by_no_other(mistaken: dict[int, Future], number: int) -> None:
     result = mistaken[number].result()
     broken = [rule for rule, outcome in results(result).items() if outcome == "broken"]
@@ -195,6 +196,7 @@ def test_a_program_that_does_not_start_is_shown_with_its_last_lines(tmp_path: Pa
     ],
     ids=["crash", "fixed port", "no WebSocket"],
 )
+@pytest.mark.sampled
 def test_why_a_node_accepts_no_connection_is_told(tmp_path: Path, program: str, words: str) -> None:
     port = str(free_base_port())
     write_program(tmp_path, program.replace("{port}", port))

@@ -44,6 +44,7 @@ def test_a_redirect_is_followed_nowhere_else(store):
         assert select.select([stranger], [], [], 0)[0] == []
 
 
+@pytest.mark.long
 def test_the_advice_for_a_redirect_after_a_write_leads_on(store):
     source = (store.folder / "store.py").read_text()
     redirect = r'''status, location = (303, "Location: /log/all\r\n") if method == "PUT" else (status, "")'''

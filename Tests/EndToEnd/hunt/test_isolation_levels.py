@@ -22,6 +22,7 @@ def test_a_lost_update_is_named_and_judged_again(lists):
     assert story["steps"][0] == "a client repeats a transaction at node-1: read k1, append k1"
 
 
+@pytest.mark.long
 def test_a_write_skew_without_faults_shrinks_to_its_transactions(lists):
     store = lists("snapshot-isolation", keep="serializable", more="faults: []\n")
     [story] = store.report("hunt", "--seed", 1, "--clusters", 2, code=BROKEN)["stories"]

@@ -158,6 +158,7 @@ def test_the_next_hunt_goes_on_unless_something_has_changed(steps):
         assert note in "".join(brief_hunt(store)["notes"])
 
 
+@pytest.mark.long
 def test_a_known_finding_is_named_and_hides_no_other(steps):
     store = steps("compact", "move", commands=("compact", "move"), more="known: [hunt/1.story]\n")
     store.story(*AT_COMPACT, nodes=1)

@@ -201,6 +201,7 @@ def test_the_finding_in_a_slow_program_is_withdrawn(store, obstacle):
 
 
 @pytest.mark.parametrize("recovers", [True, False], ids=["recovers", "interrupted"])
+@pytest.mark.sampled
 def test_a_story_gets_another_minute_too(store, obstacle, recovers):
     store.story(RESTART, nodes=1)
     readme = store.folder / "hunt/1.nodes/README.txt"

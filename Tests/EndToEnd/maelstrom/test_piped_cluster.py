@@ -180,6 +180,7 @@ def test_a_hunt_does_not_pass_a_store_that_keeps_nothing(new_cluster, tmp_path):
 
 @pytest.mark.parametrize("workload", WORKLOADS)
 @pytest.mark.guards_data
+@pytest.mark.sampled
 def test_a_hunt_does_not_accuse_a_right_node(piped, workload):
     result = piped(workload).run("hunt", "--json", "--seconds", 3, "--clusters", 1, "--seed", 1, timeout=120)
     report = json.loads(result.stdout or "{}")
@@ -188,6 +189,7 @@ def test_a_hunt_does_not_accuse_a_right_node(piped, workload):
 
 @pytest.mark.parametrize("workload", WORKLOADS)
 @pytest.mark.guards_data
+@pytest.mark.sampled
 def test_a_write_that_the_hunt_repeats_does_not_count_against_the_node(piped, workload):
     """The first attempt times out at the paused node, which carries it out after the second."""
     cluster = piped(workload)

@@ -57,6 +57,7 @@ def test_a_right_node_is_valid(tmp_path, workload):
     ("txn-list-append", "overwrites", BUSY, "contradictory reads|lost append", None),
     ("txn-list-append", "cached", [*BUSY, "--consistency-models", "serializable,strict-serializable"], "stale read", False),
 ])
+@pytest.mark.sampled
 def test_a_planted_bug_is_caught(tmp_path, workload, bug, options, reason, is_ours):
     document = report(tmp_path, workload, *options, bug=bug)
     assert document["valid"] is False and re.search(reason, document["reason"]), document
@@ -189,6 +190,7 @@ if expected == 300: message, body = asked, asked["body"]; reply(echo=body["echo"
 
 @pytest.mark.parametrize(("pause", "valid"), [("", None), ("time.sleep(0.2); ", False)], ids=["at work", "mostly asleep"])
 @pytest.mark.guards_data
+@pytest.mark.sampled
 def test_nodes_that_are_still_at_work_are_not_accused(tmp_path, pause, valid):
     """The node forgets each value, and keeps three messages to itself under way. It has one processor."""
     binary = program(tmp_path, f"""\

@@ -18,6 +18,7 @@ START_LESSON = "document.documentElement.classList.add('lesson')"
 ZOOMED = (960, 540, 2)
 
 
+@pytest.mark.long
 def test_layout_headline_and_legend() -> None:
     script = Path(__file__).with_name("picture.test.js")
     result = subprocess.run(["node", script], capture_output=True, text=True, timeout=120, check=False)

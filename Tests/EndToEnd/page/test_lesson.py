@@ -43,6 +43,7 @@ def test_the_verb_leaves_the_users_things_alone_and_finds_its_folder_again(mesh:
 # The page draws every step, which takes 90 s on a busy machine, and the halves of a cut mesh may need 45 s to meet again.
 # The limit also leaves a step that hangs the time to fail by itself, with the text of the page.
 @pytest.mark.timeout(360)
+@pytest.mark.long
 def test_the_whole_lesson_by_keys_and_mouse_with_a_new_cluster_in_the_middle(cluster: Cluster, page: Tab, tmp_path: Path) -> None:
     said: dict[int, str] = {}
 

@@ -93,6 +93,7 @@ def test_the_commands_of_built_in_nodes_find_their_files(project):
 
 @pytest.mark.parametrize("more", ["", "hosts: separate\n", "overrides: {node-3: {public: false}}\n"])
 @pytest.mark.guards_data
+@pytest.mark.sampled
 def test_the_bench_joins_programs_that_announce_the_ports_of_the_running_cluster(new_cluster, monkeypatch, more):
     monkeypatch.setenv("PATH", ENVIRONMENT["PATH"])
     cluster = copy_example("python", new_cluster)

@@ -91,6 +91,7 @@ def compare(project, seed):
 
 # In seed 206, both the shell and .env set the variable of a script.
 @pytest.mark.parametrize("seed", [*range(20), 206])
+@pytest.mark.sampled
 def test_a_value_is_that_of_compose_or_a_gap(project, seed):
     compare(project, seed)
 

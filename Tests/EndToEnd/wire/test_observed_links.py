@@ -66,6 +66,7 @@ def three(built: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Obs
 
 
 class TestEveryProgram:
+    @pytest.mark.sampled
     def test_the_first_messages_of_all_pairs_are_recorded(self, mesh: Observed) -> None:
         def greetings() -> dict[tuple[str, str], str]:
             return {(entry["from"], entry["to"]): json.loads(entry["text"]) for entry in mesh.messages("--type", "HELLO")}
@@ -124,6 +125,7 @@ class TestEveryProgram:
         assert mesh.round_trip(2, 1) >= 399
 
     @pytest.mark.guards_data
+    @pytest.mark.sampled
     def test_the_first_two_transactions_are_dropped(self, mesh: Observed) -> None:
         drop = ["link", 1, 2, "--drop", "TRANSACTION", "--first", 2]
         marks = mesh.marks()

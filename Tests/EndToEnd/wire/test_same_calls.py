@@ -85,6 +85,7 @@ def transcript(tmp_path_factory):
         *[("separate", "observed", setting) for setting in ["delayed", "copy"]],
     ],
 )
+@pytest.mark.sampled
 def test_every_call_returns_the_same(transcript, hosts, model, setting):
     expected, found = transcript(hosts, model), transcript(hosts, setting)
     assert len(found) == len(expected) > 500

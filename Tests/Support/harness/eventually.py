@@ -14,7 +14,8 @@ def eventually(probe: Callable[[], T], what: str, within: float = 20.0) -> T:
 
     Raises AssertionError, naming `what` and the last failure, after `within` seconds.
     """
-    deadline = time.monotonic() + within
+    start = time.monotonic()
+    deadline = start + within
     while True:
         try:
             if result := probe():
@@ -24,7 +25,8 @@ def eventually(probe: Callable[[], T], what: str, within: float = 20.0) -> T:
             failure = str(error)
         if time.monotonic() > deadline:
             raise AssertionError(f"{what}: not within {within:g} s ({failure})")
-        time.sleep(0.01)
+        # Many probes start a process. At a steady pace, a long wait would keep a processor from the other tests.
+        time.sleep(min(max(0.01, (time.monotonic() - start) / 5), 0.2))
 
 
 def every(interval: float, duration: float) -> Iterator[int]:

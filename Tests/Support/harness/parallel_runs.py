@@ -6,6 +6,7 @@ may make one. Otherwise the workers share the machine's ports, which suffice for
 
 from __future__ import annotations
 
+import gc
 import os
 import shutil
 import sys
@@ -37,6 +38,11 @@ def pytest_configure(config) -> None:
     os.setsid()
     if not _has_own_network:
         os.environ["PORT_LANE"] = config.workerinput["workerid"].removeprefix("gw")
+
+
+def pytest_collection_finish() -> None:
+    # Each worker holds all tests until its end, and the garbage collector would visit them again and again.
+    gc.freeze()
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -70,7 +70,7 @@ COMMANDS = [
     ("bench broadcast --seconds 1", 0),
     ("bench broadcast --in-place --seconds 1", 0),
     ("export compose --image peer", 0),
-    ("export kubernetes --image peer", 0),
+    ("export kubernetes --image peer --volumes none", 0),
     ("export systemd --hosts HOSTS", 0),
     ("down --keep", 0),
     ("up", 0),

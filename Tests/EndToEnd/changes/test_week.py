@@ -12,6 +12,5 @@ SEEDS = [*range(QUICK), *(pytest.param(seed, marks=pytest.mark.long) for seed in
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.sampled
 def test_a_week_costs_no_data(cluster, seed):
     Week(cluster, seed, is_marked=seed % 2 == 1).play(steps=20)

@@ -545,7 +545,6 @@ def commit():
         pytest.param(LMDB.format("writemap=True"), 2, id="lmdb-writemap"),
     ],
 )
-@pytest.mark.sampled
 def test_a_database_keeps_its_commits_whichever_sync_the_cut_meets(cluster, database, syncs_per_commit):
     def delayed():
         return post(cluster, "nodes/1/disk?delay=0.1")[1]["delayed"]

@@ -101,7 +101,7 @@ package struct FillCommand: Equatable, Sendable {
     }
 
     private static func holdsCode(_ folder: String, _ layout: Layout) -> Bool {
-        // A folder that is missing, unreadable or huge holds data.
+        // Treat a missing, unreadable or oversized folder as data.
         let listing = try? TemplateListing(.list([.copy(source: folder, target: ".")]), in: layout)
         return listing?.sources.keys.contains { NameHint($0) == .code } == true
     }

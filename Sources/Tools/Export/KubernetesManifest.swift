@@ -54,7 +54,8 @@ struct KubernetesManifest {
         throws(Failure)
     {
         var sets = sets.filter { !$0.isJob }
-        // Up to 0.29.0, a single node was put into the set `node-b` if it differed from the next two.
+        // Version 0.29.0 chose the set names as if there were three nodes. If node-1 differed from the other two, even
+        // a cluster of one node got the volume `data-node-b-1`.
         if plan.nodes == 1, plan.roles.isEmpty {
             var grown = plan
             grown.nodes = 3

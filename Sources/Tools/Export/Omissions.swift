@@ -162,7 +162,7 @@ extension NodeExporter {
             guard let template = files.templates[node.settings.template] else { return [] }
             var given = node.fillCommand == nil ? [".env"] : [".env"] + template.copies.map(\.path)
             if node.isBuiltIn {
-                // The built-in node prefers KNOWN_PEERS, and makes an empty pool itself.
+                // A built-in node needs neither file: it reads its peers from KNOWN_PEERS, and creates an empty pool.
                 let poolBytes = template.listing?.files["transactions.json"]?.original?.sizeInBytes ?? 0
                 given += ["known-peers.json"] + (poolBytes > "[\r\n]\r\n".utf8.count ? [] : ["transactions.json"])
             }

@@ -86,8 +86,8 @@ struct PodTemplate {
         return all.isEmpty ? [] : ["volumes:"] + all
     }
 
-    /// Kubernetes lets two pods on one machine mount the same volume. A node's pod must wait until its pod in another set
-    /// is gone.
+    /// ReadWriteOnce lets two pods on one machine mount the same volume. When a node moves to another StatefulSet, this
+    /// rule keeps its new pod off that machine until the old pod is gone.
     private var affinity: [String] {
         if self.set.claim == nil { return [] }
         let labels = "\(instance)\(node.roleLabel(in: cluster)), apps.kubernetes.io/pod-index: \"\(node.ordinal)\""

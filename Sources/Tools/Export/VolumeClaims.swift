@@ -5,8 +5,8 @@ import ControlAPI
 
 /// The volumes that a deployment on Kubernetes already has.
 ///
-/// Kubernetes names a claim after the StatefulSet that has created it, as in `data-node-b-4`. cluster.yaml cannot tell in
-/// which set a node was, so the user has to pass these names.
+/// Kubernetes names a volume claim after the StatefulSet that created it, as in `data-node-b-4`. The export cannot derive
+/// a node's earlier StatefulSet from cluster.yaml, so the user has to pass the names of the claims.
 struct VolumeClaims {
     static let none = VolumeClaims()
     static let optionWithNames = "--volumes \"$(kubectl get pvc --output name)\""
@@ -21,7 +21,7 @@ struct VolumeClaims {
             "the nodes have different settings, so they need the StatefulSets \(ReadableText.few(names)). "
                 + "A node that has run in another set would start with an empty volume",
             advice: "To keep each node on its volume, add: \(optionWithNames)\n"
-                + "If you have not deployed the cluster yet, add: --volumes none"
+                + "For a first deployment, add: --volumes none"
         )
     }
 }
@@ -69,7 +69,7 @@ extension VolumeClaims {
                 .usage,
                 "--volumes names no volume of this cluster, such as data-\(roles[0])-1",
                 advice:
-                    "Check the namespace of kubectl. If you have not deployed the cluster yet, write: --volumes none"
+                    "Check that kubectl uses the deployment's namespace. For a first deployment, pass: --volumes none"
             )
         }
     }

@@ -68,7 +68,7 @@ extension FileDescriptor {
         _ = try systemCall("fsync", "descriptor \(rawValue)") { fsync(rawValue) }
     }
 
-    /// Waits until all files of this file's file system are on the disk. For many files, that is faster than one by one.
+    /// Flushes the whole file system that contains this file (syncfs). This is faster than syncing many files one by one.
     package func synchroniseFileSystem() throws(SystemCallError) {
         _ = try systemCall("syncfs", "descriptor \(rawValue)") { linux_sync_file_system(rawValue) }
     }

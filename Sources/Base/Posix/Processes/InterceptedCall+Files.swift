@@ -55,7 +55,7 @@ extension InterceptedCall {
         }
     }
 
-    /// Returns the path that a rename gives its file.
+    /// Returns the destination path of a rename.
     package func newPathOfRename() throws(SystemCallError) -> String {
         try path(in: readOpening(ofNewName: true))
     }

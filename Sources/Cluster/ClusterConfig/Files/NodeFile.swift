@@ -10,11 +10,11 @@ package struct NodeFile: Equatable, Sendable {
         case link(to: String)
     }
 
-    /// The file that a node gets a copy of, as it was when the template was listed.
+    /// The path and metadata of the source file, from when the template was listed.
     package struct Original: Equatable, Sendable {
         package let path: String
         package let sizeInBytes: Int64
-        /// The inode and the times, one of which changes with each edit.
+        /// The inode, mtime and ctime, which are compared to detect an edit.
         private let stamp: SIMD3<Int64>
 
         package init(path: String, sizeInBytes: Int64, stamp: SIMD3<Int64>) {
@@ -48,7 +48,7 @@ package struct NodeFile: Equatable, Sendable {
     package var record: Record?
     /// The nodes that its placeholders were filled with; nil for a file that is the same in every node.
     package var roster: NodeRoster?
-    /// Whether it is only the first content of a data folder, which a node gets once.
+    /// Whether the file lies in a data folder (`none:TARGET`), and so is copied only when the node is created.
     package var isInitialData = false
 
     package init(

@@ -10,7 +10,7 @@ package struct DockerIgnore {
     private static let limitInBytes = 1 << 20
 
     private let context: String
-    /// The absolute path of the file; empty if the patterns were not read from one.
+    /// The absolute path of the ignore file; empty if the caller passed the contents directly.
     private(set) var path = ""
     private var rules: [(pattern: DockerPattern, isException: Bool)] = []
 

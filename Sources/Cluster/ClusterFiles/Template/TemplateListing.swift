@@ -85,7 +85,7 @@ package struct TemplateListing: Sendable {
 
     // MARK: Copying
 
-    /// Adds the files of one entry, and returns its target for an image.
+    /// Adds the files of one entry. Returns the entry's target in the form that ``entriesForImage`` needs.
     private mutating func copy(_ source: String, to target: String, _ search: TemplateSearch) throws(APIError) -> String
     {
         let path = File.normalised(search.layout.path(of: source))

@@ -15,7 +15,7 @@ struct TemplateSearch {
         case enterFolder(FileInfo, isIgnored: Bool)
         case linkDependency
         case keepLink(to: String)
-        /// The user has excluded the file, or no program expects a copy of it.
+        /// Skip the file without a note, because the user has excluded it or it is never copied, like `.git`.
         case exclude
         case omit(Omission)
     }
@@ -31,7 +31,7 @@ struct TemplateSearch {
         case system = "the folders of the system"
     }
 
-    /// The folders at the root of an image that do not come from the project.
+    /// The standard top-level folders of a container image. They are skipped if the image's working directory is `/`.
     private static let systemFolders = Set(
         "bin boot data dev etc go home lib lib32 lib64 libx32 media mnt opt proc root run sbin srv sys tmp usr var"
             .split(separator: " ").map { "/\($0)" }
@@ -43,7 +43,7 @@ struct TemplateSearch {
     private let configFile: String
     private let patterns: SourcePatterns
     private(set) var ignoreFiles: [DockerIgnore] = []
-    /// Where an image has the folder of the project that is being copied.
+    /// Maps the copied folder's path in the image to its path in the project, so that the user's exclusions match.
     private var relocation: (inImage: String, inProject: String)?
     /// Whether a node runs in the folder. Its log is not part of the template, and its links stay links.
     let isNode: Bool
@@ -80,7 +80,7 @@ struct TemplateSearch {
         guard let entry = try FileInfo.ifExists(at: path) else { return .exclude }
         let info = entry.kind == .symbolicLink ? FileInfo.ofTarget(at: path) : entry
         let isFolderOfProject = isInProject && info?.kind == .folder
-        // A `.dockerignore` lists these folders because the image installs its own.
+        // Link dependencies even if `.dockerignore` lists them. The Dockerfile reinstalls them, but we do not run it.
         if isFolderOfProject, DependencyFolder.isLinked(path) { return .linkDependency }
         let ignoring = ignoreFiles.filter { $0.ignores(inProject) }
         if ignoring.contains(where: { !isFolderOfProject || !$0.hasException(below: inProject) }) { return .exclude }

@@ -11,7 +11,7 @@ package struct ExportedFolder {
     private let path: String
     /// The first files are written here and then moved, so that a kill leaves no partial file that looks like the node's.
     private var staging: String { "\(path)/.supervisor-new" }
-    /// Exports of 0.29.0 have no record. This folder has a copy of each file as the node got it.
+    /// In place of ``InstalledFiles``, exports of 0.29.0 kept an unmodified copy of each template file in this folder.
     private var givenCopies: String { "\(path)/.supervisor-given" }
 
     package init(at path: String) {

@@ -36,7 +36,7 @@ extension FileChanges {
         if rules.deletes { try findDeleted(in: folder, installed, besides: PathMap(files, by: \.path), rules) }
         let deleted = PathMap(deleted, by: \.self)
         for file in files where file.kind == .folder && !file.isInitialData && !rules.isClone {
-            // A folder that the node has deleted stays deleted, like a file. A data folder has no record, and comes back.
+            // Do not recreate a folder that the node has deleted. Data folders are not recorded, so they are recreated.
             if file.record != nil, installed.files[file.path] == file.record { continue }
             let present = deleted[file.path] == nil ? try FileInfo.ifExists(at: "\(folder)/\(file.path)")?.kind : nil
             guard present == nil || present == .folder && file.record != nil else { continue }

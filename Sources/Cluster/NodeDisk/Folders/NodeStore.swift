@@ -49,7 +49,7 @@ package protocol NodeStore: AnyObject {
     func reloadTemplate(_ template: TemplatePlan, for interest: TemplateFolder.Interest?) throws(APIError)
     /// Returns the project's files and folders that a template has listed when it was last read.
     func pathsInProject(of template: TemplatePlan) -> [String]
-    /// Returns the sentences that name what the templates leave out. Each sentence is returned only once.
+    /// Returns the notes about skipped template files that have not been reported yet.
     func takeOmissions() -> [String]
     /// Fills in the template for a node, and compares the result with the node's folder.
     func changedFiles(

@@ -9,7 +9,7 @@ package struct FileChanges {
     package var incidental: [NodeFile] = []
     /// The paths that have left the template.
     package var deleted: [String] = []
-    /// The folders that have left the template, and contain nothing of the node's. Removing them causes no restart.
+    /// The folders that were removed from the template and contain no data of the node. Deleting them needs no restart.
     package var emptied: [String] = []
     /// The paths that would be among the edited ones, if their copies had not been changed.
     package var kept: [String] = []

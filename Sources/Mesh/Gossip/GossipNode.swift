@@ -260,7 +260,10 @@ package struct GossipNode: Sendable {
 
     /// When to call ``tick(now:)`` next.
     package var nextDeadline: Instant {
-        min(addresses.nextDialDeadline, antiEntropy.nextDeadline, topologyDeadline, greetings.nextDeadline)
+        // For a plain getter, a class that holds the node would copy it in each turn, and retain all of its arrays.
+        mutating get {
+            min(addresses.nextDialDeadline, antiEntropy.nextDeadline, topologyDeadline, greetings.nextDeadline)
+        }
     }
 
     /// Does everything that is due.

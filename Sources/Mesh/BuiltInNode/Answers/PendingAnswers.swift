@@ -19,7 +19,7 @@ struct PendingAnswers {
     private var groups = FIFOQueue<Group>()
     private var count = 0
 
-    var isEmpty: Bool { groups.isEmpty }
+    var isEmpty: Bool { count == 0 }
     var isFull: Bool { count > Self.maxCount }
 
     /// Adds the answers to one batch.

@@ -6,7 +6,7 @@ import WebSocket
 /// Checks safety after every step. The cost of a check does not depend on the size of the network.
 extension Simulator {
     /// Checks a native node after its turn.
-    func check(_ index: Int) throws(SafetyViolation) {
+    mutating func check(_ index: Int) throws(SafetyViolation) {
         let (indexed, stored) = (hosts[index].node.pool.count, hosts[index].disk.count)
         if indexed != stored { throw .wrongIndex(node: hosts[index].name, indexed: indexed, stored: stored) }
         let links = hosts[index].node.links.count

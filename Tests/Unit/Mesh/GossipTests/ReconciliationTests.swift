@@ -46,7 +46,7 @@ struct ReconciliationTests {
             let dial = nodes[0].start(now: now).dials[0]
             _ = nodes[1].start(now: now)
             carry(nodes[0].opened(dial, as: link(1), now: now), from: 0)
-            while let deadline = nodes.map(\.nextDeadline).min(), deadline <= end {
+            while let deadline = nodes.indices.map({ nodes[$0].nextDeadline }).min(), deadline <= end {
                 now = deadline
                 for index in 0..<2 { carry(nodes[index].tick(now: now), from: index) }
             }

@@ -11,9 +11,6 @@ struct EventQueue<Event: Sendable>: Sendable {
     private var freeSlots: [Int] = []
     private var nextSequence: UInt64 = 0
 
-    /// Number of waiting events.
-    var count: Int { heap.count }
-
     var nextInstant: Instant? { heap.first.map { Instant(nanoseconds: $0.instant) } }
 
     mutating func add(_ event: Event, at instant: Instant) {

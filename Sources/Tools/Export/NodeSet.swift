@@ -1,5 +1,3 @@
-import Supervision
-
 /// Nodes that one StatefulSet runs, because they have the same settings: its pods differ only in their names.
 struct NodeSet: Sendable {
     /// `node`, `node-b` and so on, with a role's name in place of `node`. The pod of node-4 is called `node-4` or `node-b-4`.

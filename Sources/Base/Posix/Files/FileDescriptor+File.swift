@@ -58,11 +58,6 @@ extension FileDescriptor {
         _ = try systemCall("ftruncate", "descriptor \(rawValue)") { ftruncate(rawValue, off_t(size)) }
     }
 
-    /// Waits until the file's content is on the disk (fdatasync).
-    package func synchroniseData() throws(SystemCallError) {
-        _ = try systemCall("fdatasync", "descriptor \(rawValue)") { fdatasync(rawValue) }
-    }
-
     /// Waits until the content and all attributes of the file are on the disk (fsync); for a folder, its names.
     package func synchronise() throws(SystemCallError) {
         _ = try systemCall("fsync", "descriptor \(rawValue)") { fsync(rawValue) }

@@ -1,4 +1,3 @@
-import Basics
 import ClusterConfig
 import ControlAPI
 import Glibc

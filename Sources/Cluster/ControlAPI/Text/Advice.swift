@@ -6,8 +6,6 @@ package protocol AdvisedNode {
     var name: NodeName { get }
     var role: String? { get }
     var isJob: Bool { get }
-    /// Nil for a server.
-    var jobKind: JobKind? { get }
     /// Whether the node is known to run the built-in program, which keeps all its data on the disk.
     var comesWithSupervisor: Bool { get }
     /// Whether `keep_data` protects its folder.

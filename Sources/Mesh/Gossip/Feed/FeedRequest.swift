@@ -8,9 +8,6 @@ package enum FeedStart: Equatable, Sendable {
     /// After the cursor with this text.
     case after(String)
 
-    /// With the next transaction that the node stores.
-    package static let now = FeedStart.last(0)
-
     /// Reads the values of `since` and `last`. A reader can always pass both, with the cursor that it has saved: an empty
     /// cursor counts as a missing one, and any other overrides `last`.
     package init(since: String?, last: Int? = nil) {

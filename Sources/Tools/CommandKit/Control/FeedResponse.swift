@@ -23,13 +23,11 @@ package final class FeedResponse {
 
     /// The node whose feed it is.
     package let node: NodeName
-    private let layout: Layout
     private let connection: ControlConnection
     private var incompleteLine: [UInt8] = []
 
-    private init(of node: NodeName, _ layout: Layout, _ connection: ControlConnection) {
+    private init(of node: NodeName, _ connection: ControlConnection) {
         self.node = node
-        self.layout = layout
         self.connection = connection
     }
 
@@ -62,7 +60,7 @@ package final class FeedResponse {
             throw Failure(.failed, "the daemon's response has no head")
         }
         if head.status == 200, let node = head.fields["Feed-Node"].flatMap(NodeName.init(text:)) {
-            return .begun(FeedResponse(of: node, layout, connection))
+            return .begun(FeedResponse(of: node, connection))
         }
         var answer: [UInt8] = []
         while case .body(let bytes) = try connection.next() { answer += bytes }

@@ -196,7 +196,6 @@ package struct Profile: FaultProfile {
     /// Whether each write gets a key of its own, so that none replaces another.
     package var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
     package var writers: [NodeName] { cast.nodes(in: cast.ofWrites, among: founders) }
-    package var readers: [NodeName] { cast.nodes(in: cast.ofReads, among: founders) }
 
     /// A title for each node. Only the nodes that take writes can lead or follow.
     package var titles: [Title] {

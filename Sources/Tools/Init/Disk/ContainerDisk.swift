@@ -1,5 +1,4 @@
 import ClusterConfig
-import ClusterFiles
 import Posix
 
 // A container has its own disk, so a drafted node has to keep its files in its own folder.

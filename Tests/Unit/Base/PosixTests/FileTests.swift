@@ -67,7 +67,6 @@ import Testing
             try write("[1]", to: path)
             let file = try File.open(path, .updating)
             try file.writeAll(Array(",2]".utf8), at: 2)
-            try file.synchroniseData()
             #expect(try text(of: path) == "[1,2]")
             try file.truncate(toBytes: 2)
             try File.open(path, .appending).writeAll(Array("!".utf8))

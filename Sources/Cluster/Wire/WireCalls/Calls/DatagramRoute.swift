@@ -1,4 +1,3 @@
-import ControlAPI
 import Posix
 import Supervision
 

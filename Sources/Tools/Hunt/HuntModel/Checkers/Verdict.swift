@@ -8,8 +8,6 @@ package enum Verdict: Equatable, Sendable {
     /// The observation could not have shown a breach, or is too large to check. The text says why.
     case unknown(Sentence)
 
-    init(_ breach: Breach?) { self = breach.map(Verdict.broken) ?? .kept }
-
     package var breach: Breach? { if case .broken(let breach) = self { breach } else { nil } }
 }
 

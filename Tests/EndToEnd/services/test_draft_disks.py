@@ -106,6 +106,27 @@ def test_a_node_changes_neither_the_users_home_nor_a_read_only_mount(bare):
     assert bare.path("node-2/root/state").read_text() == "node\n"
 
 
+def test_each_node_gets_a_copy_of_its_own_read_only_mount(bare):
+    outside = bare.path("../certificates")
+    for number in 1, 2, 3:
+        bare.write(f"conf/{number}.ini", f"id {number}")
+    bare.write("../certificates/ca.pem", "ca")
+    assert "1 role" in draft(bare, peers(bare, volumes=["./conf/#.ini:/app/peer.ini:ro", "../certificates:/app/tls:ro"]))
+    bare.say("up")
+    assert [bare.path(f"node-{number}/peer.ini").read_text() for number in (1, 2, 3)] == ["id 1", "id 2", "id 3"]
+    assert bare.cluster.do("run", "--", "sh", "-c", "cd $SUPERVISOR_CLUSTER/node-2 && cat peer.ini tls/ca.pem") == "id 2ca"
+    bare.say("exec", "peer1", "sh", "-c", "echo node | tee peer.ini tls/ca.pem")
+    assert (bare.path("conf/1.ini").read_text(), (outside / "ca.pem").read_text()) == ("id 1", "ca")
+
+    bare.write("conf/2.ini", "edited")
+    bare.say("up", "--update")
+    assert bare.path("node-2/peer.ini").read_text() == "edited"
+    assert "conf/4.ini" in bare.say("add", code=4)
+    bare.write("conf/4.ini", "id 4")
+    bare.say("add")
+    assert bare.path("node-4/peer.ini").read_text() == "id 4"
+
+
 def test_an_external_volume_outlasts_down_with_volumes(bare):
     volumes = {f"data{number}": {"external": True} for number in (1, 2, 3)}
     draft(bare, peers(bare, volumes=["data#:/data"], environment={"LOG": "/data/wal.log"}), volumes=volumes)
@@ -285,7 +306,8 @@ def test_a_changed_link_is_replaced_and_the_linked_data_stays(project):
     [
         (["src"], "expected SOURCE:TARGET"),
         (["src:../out"], "inside the node's folder"),
-        (["n{{index}}:."], "Only the SOURCE of a link may contain placeholders"),
+        (["n:n{{number}}"], "Only SOURCE may contain placeholders"),
+        (["n{{number}}:."], "`n1`, which does not exist"),
         (["{{nme}}:data:link"], "nme"),
         (["a:.env:link"], "expected SOURCE:TARGET"),
         (["data:data:link", "words.py:data/"], "and the other creates `data"),

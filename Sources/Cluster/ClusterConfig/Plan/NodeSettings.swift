@@ -212,7 +212,7 @@ extension ClusterPlan {
         own.command = override.command ?? own.command
         own.environment.merge(override.environment) { _, overriding in overriding }
         let section = kind.name.flatMap { kind.worker.command == worker.command ? nil : "roles.\($0)" } ?? "worker"
-        return NodeSettings(
+        var settings = NodeSettings(
             name: name,
             role: role,
             prerequisites: kind.prerequisites,
@@ -239,6 +239,8 @@ extension ClusterPlan {
             mesh: mesh,
             maelstrom: maelstrom
         )
+        if kind.template.differsByNode { settings.template = kind.template.filled(for: settings) }
+        return settings
     }
 
     /// Whether cluster.yaml has the node's role. A node outlives its role until the user removes it.

@@ -105,8 +105,12 @@ extension ClusterPlan {
     /// The role with the most members; of several, the first.
     package var largestRole: RolePlan { memberRoles.max { $0.nodes < $1.nodes } ?? allRoles[0] }
 
-    /// The folders from which nodes are made, each once.
-    package var templates: [TemplatePlan] { allRoles.map(\.template).distinct }
+    /// The templates from which nodes are made, each once.
+    package var templates: [TemplatePlan] {
+        let ofRoles = allRoles.map(\.template)
+        let ofNodes = ofRoles.contains(where: \.differsByNode) ? nodeNames.map { node($0).template } : []
+        return (ofRoles.filter { !$0.differsByNode } + ofNodes).distinct
+    }
 
     /// The paths of the templates that are folders.
     package var templateFolders: [String] { templates.compactMap(\.folder) }

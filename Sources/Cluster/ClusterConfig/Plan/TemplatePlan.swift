@@ -27,6 +27,21 @@ package enum TemplatePlan: Hashable, Sendable {
     /// Whether the template is the user's own node-1, which runs in place.
     package var isOriginal: Bool { folder.map(ClusterPlan.isOriginal) ?? false }
 
+    /// Whether the source of a copy has a placeholder, so that each node has a list of its own.
+    var differsByNode: Bool {
+        entries.contains { if case .copy(let source, _) = $0 { source.contains("{{") } else { false } }
+    }
+
+    /// Returns a node's own list. The sources of links keep their placeholders, so that nodes can share one walk.
+    func filled(for node: NodeSettings) -> TemplatePlan {
+        .list(
+            entries.map { entry in
+                guard case .copy(let source, let target) = entry else { return entry }
+                return .copy(source: node.filledAlone(source), target: target)
+            }
+        )
+    }
+
     /// Returns a message about one of the template's files, with the file's path in front.
     package func describe(_ error: TemplateError) -> String {
         folder.map { "\($0)/\(error)" } ?? "template: \(error)"
@@ -45,7 +60,7 @@ package enum TemplateEntry: Hashable, Sendable {
     private static let linkEnding = ":link"
 
     /// `SOURCE:TARGET` copies a file, or the contents of a folder, as COPY does in a Dockerfile. The source may have
-    /// wildcards. A file goes into the target if that ends with a slash, or is a folder already.
+    /// wildcards and placeholders. A file goes into the target if that ends with a slash, or is a folder already.
     case copy(source: String, target: String)
     /// `SOURCE:TARGET:link` makes a symbolic link, which stands in for a bind mount. The source may have placeholders.
     case link(source: String, target: String)
@@ -59,9 +74,8 @@ package enum TemplateEntry: Hashable, Sendable {
     package init?(text: String) {
         if text.unicodeScalars.contains(where: { $0.value < 0x20 }) { return nil }
         let isLink = text.hasSuffix(Self.linkEnding) && text.count(where: { $0 == ":" }) > 1
-        if text.contains("{{"), !isLink { return nil }
         if text.hasPrefix("!") {
-            guard text.count > 1 else { return nil }
+            guard text.count > 1, !text.contains("{{") else { return nil }
             self = .exclusion(pattern: String(text.dropFirst()))
             return
         }

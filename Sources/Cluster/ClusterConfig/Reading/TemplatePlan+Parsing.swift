@@ -5,7 +5,7 @@ extension ConfigSection {
         let entry = ConfigValueKind.string(
             "SOURCE:TARGET (to copy files), SOURCE:TARGET:link (to link to them), none:TARGET (to create a folder) "
                 + "or !PATTERN (to leave files out). TARGET has to be inside the node's folder. "
-                + "Only the SOURCE of a link may contain placeholders",
+                + "Only SOURCE may contain placeholders",
             schema: .string(pattern: "!.+|.+:.+")
         ) { TemplateEntry(text: $0) != nil }
         guard node(key)?.items != nil else {

@@ -78,15 +78,14 @@ struct ComposeMount {
     /// Returns whether a copy can stand for a read-only mount. It would miss what another service writes there.
     private static func canCopy(_ path: String, to target: String, in file: ComposeFile) -> Bool {
         let source = file.source
-        // Numbered services become one role, in whose template only a link can have a source for each node.
-        let isNumbered = file.volumes.contains { other in
-            guard other.target == target, let otherPath = other.path(in: source) else { return false }
-            return otherPath != path && NumberedText(otherPath).literals == NumberedText(path).literals
-        }
         let isWritten =
             file.dataFolders.contains(where: path.isWithin)
             || file.volumes.contains { !$0.isReadOnly && $0.path(in: source)?.isWithin(path) == true }
-        return source.isInProject(path) && source.exists(path) && !isNumbered && !isWritten
+        guard source.exists(path), !isWritten else { return false }
+        if source.isInProject(path) { return true }
+        // The machine's own logs and sockets are of no use as copies.
+        let isOfSystem = (systemFolders + ["/var"]).contains { path.isWithin($0) || $0.isWithin(path) }
+        return !isOfSystem && !source.copiedFiles([.copy(source: path, target: ".")]).isEmpty
     }
 
     /// Guesses whether a bind mount is meant for data, and not for the user's code or settings.

@@ -32,7 +32,7 @@ struct FoldCheck {
                 "port": old.worker.port == nil && old.usualPort == nil || new.port == old.port,
                 "publish": new.published == old.published,
                 "directory": Self.directory(of: new) == Self.directory(of: old),
-                "template": new.templateLinks.elementsEqual(old.templateLinks, by: ==),
+                "template": Self.entries(of: new) == Self.entries(of: old),
                 "health": new.readiness == old.readiness && new.lifecycle == old.lifecycle,
             ]
             if let key = agreements.first(where: { !$0.value })?.key {
@@ -43,6 +43,11 @@ struct FoldCheck {
                 "the name \(name) would not resolve to the node with the host name \(new.configuredHostName ?? "")"
             )
         }
+    }
+
+    private static func entries(of node: NodeSettings) -> [TemplateEntry] {
+        node.template.entries.filter { if case .link = $0 { false } else { true } }
+            + node.templateLinks.map(TemplateEntry.link)
     }
 
     /// Returns a node's working directory without the node's name, which changes when the roles get another order.

@@ -77,11 +77,11 @@ struct RoleFold {
                 throw obstacle("`\(key)`", texts)
             }
         }
-        // Only a link may differ from node to node, because all nodes of a role get copies of the same files.
+        // Only the mounts may differ from node to node. An added node has to find the code of its role.
         let copies = members.map { member in
-            draft[member.service.role]["template"]?.texts.filter { !$0.hasSuffix(":link") }.joined(separator: ", ")
+            member.disk.copies.map { member.source.rebased($0.source) }.joined(separator: ", ")
         }
-        if Set(copies.map { $0 ?? "" }).count > 1 { throw obstacle("`template`", copies) }
+        if Set(copies).count > 1 { throw obstacle("the source of the files", copies) }
         for dependency in members.flatMap(\.service.dependencies) where dependency.value == "service_healthy" {
             guard members.contains(where: { $0.service.name == dependency.name }) else { continue }
             throw FoldObstacle("`depends_on` waits until \(dependency.name) is healthy")

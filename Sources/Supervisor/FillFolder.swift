@@ -23,6 +23,15 @@ extension Verb {
         let entries = operands.dropFirst(2).compactMap(TemplateEntry.init(text:))
         guard let kind = FillCommand.Kind(rawValue: operands[0]), kind == .folder || entries.count == operands.count - 2
         else { throw .usage("these are not the arguments of an export of this version", of: invocation.verb) }
+        let environment = CurrentProcess.environment()
+        var texts: [TemplateFile] = []
+        for (index, path) in operands.dropFirst(3).enumerated() where kind == .folder {
+            let name = FillCommand.variable(ofText: index)
+            guard let text = environment[name] else {
+                throw Failure(.configuration, "the variable \(name), which has the text of \(path), is not set")
+            }
+            texts.append(TemplateFile(path: path, contents: Array(text.utf8)))
+        }
         let folder = try reporting(CurrentProcess.workingDirectory())
         var project = try reporting(Directory.canonicalPath(operands[1]))
         if project.isWithin(folder) {
@@ -41,7 +50,8 @@ extension Verb {
                 from: kind == .folder ? .folder(operands[2]) : .list(entries),
                 in: Layout(directory: project),
                 origin: kind == .image ? .image : .deployedProject,
-                port: CurrentProcess.environment()["PORT"].flatMap { Int($0) }
+                texts: texts,
+                port: environment["PORT"].flatMap { Int($0) }
             )
             for note in notes { invocation.console.note(note) }
         } catch {

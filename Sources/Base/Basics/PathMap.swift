@@ -29,6 +29,12 @@ package struct PathMap<Value>: Sequence {
     package var isEmpty: Bool { storage.isEmpty }
     package var paths: [String] { storage.keys.map(\.path) }
 
+    /// Whether the map has an entry for a relative path, or for a folder that contains it.
+    package func hasEntry(atOrAbove path: String) -> Bool {
+        let slashes = path.utf8.indices.lazy.filter { path.utf8[$0] == UInt8(ascii: "/") }
+        return self[path] != nil || slashes.contains { self[String(Substring(path.utf8[..<$0]))] != nil }
+    }
+
     package func makeIterator() -> some IteratorProtocol<(path: String, value: Value)> {
         storage.lazy.map { (path: $0.key.path, value: $0.value) }.makeIterator()
     }

@@ -12,7 +12,7 @@ package struct FillCommand: Equatable, Sendable {
 
     /// The first argument of the verb.
     package enum Kind: String {
-        /// The template is a folder in the project.
+        /// The template is a folder in the project. The paths of its files with placeholders follow its name.
         case folder
         /// The template is a list of the project's files.
         case list
@@ -20,6 +20,8 @@ package struct FillCommand: Equatable, Sendable {
         case image
     }
 
+    /// Linux limits each variable and each argument to 128 KiB.
+    private static let maxTextBytes = 64 << 10
     /// A built-in node does without these files of a template folder.
     static let optionalFiles: Set<String> = ["known-peers.json", "transactions.json"]
 
@@ -28,11 +30,31 @@ package struct FillCommand: Equatable, Sendable {
     private var lines = ["set -e"]
     /// False if the node gets only empty folders. Its image then does not need our executable.
     let copiesFiles: Bool
+    /// The paths of the files with placeholders that the node gets.
+    private(set) var renderedPaths: [String] = []
+
+    /// Returns the name of the variable that holds the text of one of the ``renderedPaths``. Each engine can already
+    /// put a pod's name or a secret into a variable.
+    package static func variable(ofText index: Int) -> String { "TEMPLATE_FILE_\(index + 1)" }
+
+    /// Whether a file with placeholders is passed in a variable. The settings of `.env` become variables of their own.
+    static func canPass(_ file: TemplateFile) -> Bool {
+        file.path != NodeTemplate.settingsFile && file.contents.count <= maxTextBytes && !file.contents.contains(0)
+    }
 
     /// Returns nil if the template is a folder from which the node needs nothing.
     ///
-    /// - Parameter directory: the node's absolute working directory in the export.
-    init?(for node: NodeSettings, _ files: ProgramFiles, at place: Place, folder: String, directory: String) {
+    /// - Parameters:
+    ///   - rendered: the paths of the files with placeholders.
+    ///   - directory: the node's absolute working directory in the export.
+    init?(
+        for node: NodeSettings,
+        _ files: ProgramFiles,
+        rendered: [String],
+        at place: Place,
+        folder: String,
+        directory: String
+    ) {
         let isImage = place.engine != .systemd
         var entries: [TemplateEntry] = []
         if let listing = files.listings[node.template] {
@@ -40,11 +62,10 @@ package struct FillCommand: Equatable, Sendable {
             entries = Self.replacingLinks(in: listed, of: node, Layout(directory: files.directory), isImage: isImage)
             copiesFiles = entries.contains { if case .copy = $0 { true } else { false } }
         } else {
-            guard
-                files.templates[node.template]?.copies.contains(where: { !Self.optionalFiles.contains($0.path) })
-                    == true
-            else { return nil }
+            let copied = files.templates[node.template]?.copies.map(\.path) ?? []
+            if Self.optionalFiles.isSuperset(of: copied + rendered) { return nil }
             copiesFiles = true
+            renderedPaths = rendered
         }
         self.directory = directory
         // The image's working directory stands for that of the node, which may lie below the node's folder.
@@ -54,9 +75,10 @@ package struct FillCommand: Equatable, Sendable {
         if copiesFiles { lines.append("project=\(project)") }
         lines.append("cd \(ReadableText.forShell(folder))")
         if copiesFiles {
-            let operands = (node.template.folder.map { [$0] } ?? entries.map(\.text)).map(ReadableText.forShell)
-            let command = ["\"${SUPERVISOR:-supervisor}\"", Self.verb, "--", kind.rawValue, "\"$project\""] + operands
-            lines.append(command.joined(separator: " "))
+            let operands = node.template.folder.map { [$0] + renderedPaths } ?? entries.map(\.text)
+            let command = ["\"${SUPERVISOR:-supervisor}\"", Self.verb, "--", kind.rawValue, "\"$project\""]
+            lines.append((command + operands.map(ReadableText.forShell)).joined(separator: " "))
+            lines += renderedPaths.indices.map { "unset \(Self.variable(ofText: $0))" }
         } else {
             for case .emptyFolder(let target) in entries { lines.append("mkdir -p \(ReadableText.forShell(target))") }
         }

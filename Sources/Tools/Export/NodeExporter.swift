@@ -64,9 +64,21 @@ struct NodeExporter {
         if let command = readiness { readiness = try self.command(command, of: member, isInside: true) }
         let folder = place.folder(plan.exportedName(of: member))
         let start = directory(of: settings) ?? folder
+        let texts = rendered.filter(FillCommand.canPass)
         let script =
             settings.runsUsersCode
-            ? FillCommand(for: settings, files, at: place, folder: folder, directory: start) : nil
+            ? FillCommand(
+                for: settings,
+                files,
+                rendered: texts.map(\.path),
+                at: place,
+                folder: folder,
+                directory: start
+            )
+            : nil
+        for (index, file) in texts.enumerated() where script != nil {
+            variables[FillCommand.variable(ofText: index)] = placed(file, of: settings)
+        }
         // As under `up`, a relative HOME begins at the working directory.
         if let home = variables["HOME"], home.hasPrefix(".") {
             variables["HOME"] = File.absolutePath(of: home, in: start)
@@ -108,10 +120,14 @@ struct NodeExporter {
         }
         // A switch such as USE_TOKEN=true holds no secret, whatever its name.
         let settings = variables.sorted(on: \.key).filter { !["true", "false"].contains($0.value) }
-        for (name, value) in settings + options.filter({ !$0.value.drop(while: "\"'".contains).hasPrefix("$") })
+        noteSecrets(in: settings + options.filter { !$0.value.drop(while: "\"'".contains).hasPrefix("$") })
+    }
+
+    private mutating func noteSecrets(in settings: [(key: String, value: String)], advice: String = "${NAME}") {
+        for (name, value) in settings
         where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {
             guard files.deferred.references(in: value).isEmpty else { continue }
-            note("\(name): the output contains its value; if that is a secret, write ${NAME} in its place")
+            note("\(name): the output contains its value; if that is a secret, write \(advice) in its place")
         }
     }
 
@@ -294,6 +310,18 @@ struct NodeExporter {
             let use = AddressUse(of: own, after: previous[...], listeningOptions: options)
             return placed(word, label: node.program.key, use: use, of: node)
         }
+    }
+
+    /// Returns the text of a template's file with the hosts and ports of the place.
+    private mutating func placed(_ file: TemplateFile, of node: NodeSettings) -> String {
+        let text = String(decoding: file.contents, as: UTF8.self)
+        return text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
+            // Most formats begin a line with the name of a setting, which tells what an address is for.
+            let name = String(line.drop { !$0.isLetter }.prefix { $0.isLetter || $0.isNumber || "-_.".contains($0) })
+            noteSecrets(in: [(name, String(line))], advice: "{{env.NAME}}")
+            return placed(String(line), label: file.path, use: AddressUse(name: name), of: node)
+        }
+        .joined(separator: "\n")
     }
 
     /// Returns a text with the hosts and ports of the place, and notes what the user has to check.

@@ -160,7 +160,7 @@ extension NodeExporter {
     private func templateFiles(of nodes: [ExportedNode]) -> [String] {
         let paths = nodes.flatMap { node -> [String] in
             guard let template = files.templates[node.settings.template] else { return [] }
-            var given = node.fillCommand == nil ? [".env"] : [".env"] + template.copies.map(\.path)
+            var given = [".env"] + (node.fillCommand.map { $0.renderedPaths + template.copies.map(\.path) } ?? [])
             if node.isBuiltIn {
                 // A built-in node needs neither file: it reads its peers from KNOWN_PEERS, and creates an empty pool.
                 let poolBytes = template.listing?.files["transactions.json"]?.original?.sizeInBytes ?? 0

@@ -1,5 +1,6 @@
 """A node has the same files under `up`, after an update and in each export."""
 
+import ast
 import json
 import os
 import random
@@ -38,20 +39,28 @@ class Node:
             (self.project / name).write_text(text)
 
     def command(self, engine):
+        """Returns the command of the exported node, and the variables that hold the texts of files."""
         text = self.cluster.do("export", engine, *["--image", "app"] * (engine != "systemd"))
         if engine == "systemd":
             words = shlex.split(re.search(r"(?m)^ExecStart=(.*)", text)[1])
+            settings = [ast.literal_eval(f'"{line}"') for line in re.findall(r'(?m)^Environment="?(TEMPLATE.*?)"?$', text)]
+            variables = dict(setting.replace("%%", "%").split("=", 1) for setting in settings)
         elif engine == "compose":
-            words = yaml.safe_load(text)["services"]["node-1"]["entrypoint"]
+            service = yaml.safe_load(text)["services"]["node-1"]
+            words, variables = service["entrypoint"], {name: value.replace("$$", "$") for name, value in service["environment"].items()}
         else:
-            [nodes] = [item for item in yaml.safe_load_all(text) if item["kind"] == "StatefulSet"]
-            words = nodes["spec"]["template"]["spec"]["containers"][0]["command"]
+            items = {item["kind"]: item for item in yaml.safe_load_all(text)}
+            words, variables = items["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]["command"], items["ConfigMap"]["data"]
         script = re.sub(r"cd (/data|/var/lib/private/mesh/node-1)", f"cd {self.volumes[engine]}", words[2].replace("$$", "$"))
-        return ["sh", "-c", script.replace("/opt/mesh", str(self.project)), "sh", "true"]
+        texts = {name: value for name, value in variables.items() if name.startswith("TEMPLATE_FILE")}
+        return ["sh", "-c", script.replace("/opt/mesh", str(self.project)), "sh", "env"], texts
 
     def start(self, engine, image=None, before=()):
-        variables = {"PATH": f"{SUPERVISOR.parent}:{os.environ['PATH']}", "PORT": str(self.cluster.port(1))}
-        return subprocess.run([*before, *self.command(engine)], cwd=image or self.project, env=variables, capture_output=True, text=True, check=False)
+        command, variables = self.command(engine)
+        variables = variables | {"PATH": f"{SUPERVISOR.parent}:{os.environ['PATH']}", "PORT": str(self.cluster.port(1))}
+        result = subprocess.run([*before, *command], cwd=image or self.project, env=variables, capture_output=True, text=True, check=False)
+        assert "TEMPLATE_FILE" not in result.stdout
+        return result
 
     def update(self):
         """Returns the files that the node has everywhere."""
@@ -144,6 +153,19 @@ def test_a_template_folder_gives_its_plain_files(node):
     assert (node.volumes["compose"] / "conf/a.conf").read_text() == "two"
 
 
+def test_a_template_folder_gives_its_files_with_placeholders(node):
+    node = node("files")
+    node.write(**{"files/conf/a.conf.template": "id = {{number}}\n\t'100%' \"$HOME\" $(id) \\ é\n", "files/run.sh.template": "#!/bin/sh\n"})
+    (node.project / "files/run.sh.template").chmod(0o755)
+    found = node.update()
+    assert found["conf/a.conf"][0].startswith(b"id = 1\n") and found["run.sh"] == (b"#!/bin/sh\n", True)
+    for folder in node.folders:
+        (folder / "run.sh").write_text("mine")
+    node.write(**{"files/conf/a.conf.template": "id = {{number + 1}}", "files/run.sh.template": "new"})
+    found = node.update()
+    assert (found["conf/a.conf"][0], found["run.sh"][0]) == (b"id = 2", b"mine")
+
+
 def test_a_copy_that_stands_for_a_mount_replaces_the_files_of_the_image(node):
     node = node([".:.", "prod:conf", "./!bang:."])
     node.write(**{"conf/app.conf": "dev", "prod/app.conf": "prod", "!bang": ""})
@@ -151,12 +173,12 @@ def test_a_copy_that_stands_for_a_mount_replaces_the_files_of_the_image(node):
 
 
 def test_an_image_has_the_files_at_their_targets(node, tmp_path):
-    node = node(["web:.", "!./web/tests", "target/*.jar:app.jar", "conf/*.ini:etc", "only-in-first-stage:."])
+    node = node(["web:.", "!./web/tests", "target/*.jar:app.jar", "conf/*.ini:etc", "only-in-first-stage:.", "*.lock:."])
     node.write(**{"web/web/a.py": "", "target/app-1.jar": "", "conf/a.ini": "", "only-in-first-stage": ""})
     for name in "web/a.py", "tests/t.py", "app.jar", "etc/a.ini", "etc/new.ini", "node_modules/ws.js":
         (tmp_path / "image" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "image" / name).touch()
-    assert "only-in-first-stage" in node.start("compose", tmp_path / "image").stderr
+    assert "only-in-first-stage and *.lock" in node.start("compose", tmp_path / "image").stderr
     found = {name for name, file in files_in(node.volumes["compose"]).items() if file}
     assert found == {"web/a.py", "app.jar", "etc/a.ini", "etc/new.ini", "node_modules/ws.js"}
     assert (node.volumes["compose"] / "node_modules").is_symlink()
@@ -188,6 +210,7 @@ def test_a_first_start_that_is_killed_is_completed_by_the_next(node, call):
     node.command = lambda _: command
     for count in range(1, 100):
         killed = node.start("compose", before=["strace", "-f", "-o", "/dev/null", "-e", f"inject={calls}:signal=KILL:when={count}"])
+        node.write(**{"main.py": f"a new image {count}"})
         assert node.start("compose").returncode == 0
         assert files_in(volume) == files_in(node.project)
         if killed.returncode == 0:

@@ -162,6 +162,22 @@ class Drafted(Store):
         shell("supervisor init --from project.yaml && sed -i '/^ *todo:$/,/^$/d' cluster.yaml && grep 'nodes: 3' cluster.yaml")
 
 
+class Configured(Store):
+    """The nodes learn their peers only from a file with placeholders."""
+
+    has_dockerfile = True
+    config = PEERS + "template: settings\nstop: {timeout: 30s}\nworker: {command: [sh, run.sh]}\n"
+
+    def configure(self):
+        super().configure()
+        Path().chmod(0o755)
+        Path("settings").mkdir()
+        shutil.copy(FILES / "store.py", "settings")
+        script = '# {{name}} has 100% of $(its) "$OWN" text.\nexport PEERS={{list.peers}}\nexec python3 store.py tcp\n'
+        Path("settings/run.sh.template").write_text(script)
+        Path("Dockerfile").write_text("FROM base\nWORKDIR /app\nCOPY settings settings\n")
+
+
 class Etcd(Program):
     name = process = "etcd"
     fixed_port, distance = 2379, 1000

@@ -12,7 +12,7 @@ import pytest
 
 from engines import ENGINES, Kubernetes
 from machine import eventually, guide, servers, shell
-from programs import PROGRAMS, Apart, Drafted, Mixed, Seeded
+from programs import PROGRAMS, Apart, Configured, Drafted, Mixed, Seeded
 
 
 @pytest.fixture(scope="session", params=ENGINES)
@@ -130,8 +130,8 @@ def test_a_job_with_once_runs_only_by_its_command(engine, program, cluster):
         engine.run_seed()
 
 
-@pytest.mark.parametrize("program", [Drafted()], ids=["drafted"])
-def test_a_folded_draft_finds_its_peers_and_keeps_its_data(engine, program, cluster):
+@pytest.mark.parametrize("program", [Drafted(), Configured()], ids=["drafted", "configured"])
+def test_nodes_with_a_template_find_their_peers_and_keep_their_data(engine, program, cluster):
     engine.deploy(program)
     cluster.write("first")
     engine.restart()

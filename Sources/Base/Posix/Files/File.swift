@@ -284,6 +284,10 @@ package struct FileInfo: Equatable, Sendable {
         }
     }
 
+    /// A file whose time is not later than this gets another time with its next change. The kernel's clock for files is
+    /// coarse, so two changes within a few milliseconds may get the same time.
+    package static var latestSettledMilliseconds: Int64 { Timestamp.now().milliseconds - 20 }
+
     /// Returns the metadata of the file that a path leads to; nil if that is missing or out of reach.
     package static func ofTarget(at path: String) -> FileInfo? { try? FileInfo(at: path, followingLinks: true) }
 

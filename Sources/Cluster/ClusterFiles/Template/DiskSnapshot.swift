@@ -3,11 +3,8 @@ import Posix
 /// The metadata of everything that a walk has depended on. Checking it again is several times cheaper than a new walk,
 /// which each `status` would otherwise need. A folder's time changes whenever a name in it does.
 struct DiskSnapshot: Sendable {
-    /// The kernel's clock for files is coarse, so a second change this soon after the first may get the same time.
-    private static let clockGrainMilliseconds: Int64 = 20
-
     private let directory: String
-    private let settledBefore = Timestamp.now().milliseconds - Self.clockGrainMilliseconds
+    private let settledBefore = FileInfo.latestSettledMilliseconds
     private var seen: [(path: String, info: FileInfo?)] = []
     /// The time of the cluster's directory changes with each new node, so its names are compared instead.
     private var namesInDirectory: [String]?

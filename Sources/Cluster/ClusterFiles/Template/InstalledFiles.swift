@@ -123,9 +123,10 @@ package struct InstalledFiles: Equatable, Sendable {
             try File.remove("\(folder)/\(path)")
             record.files[path] = nil
         }
-        for path in emptied {
-            try Tree.deleteEmptyFolders(at: "\(folder)/\(path)")
-            for inner in record.files.paths where inner.isWithin(path) { record.files[inner] = nil }
+        for path in emptied { try Tree.deleteEmptyFolders(at: "\(folder)/\(path)") }
+        let removed = PathMap(emptied, by: \.self)
+        for path in removed.isEmpty ? [] : record.files.paths where removed.hasEntry(atOrAbove: path) {
+            record.files[path] = nil
         }
         for listed in files {
             guard let file = try listed.loaded() else { continue }
@@ -187,6 +188,8 @@ package struct InstalledFiles: Equatable, Sendable {
 
 extension Fingerprint {
     package static let folder = Fingerprint(text: "folder")
+    /// Stands for a file that has not been read yet. Copying the file replaces it.
+    static let pending = Fingerprint(text: "pending")
 
     package init(of contents: [UInt8]) {
         let digest = SHA256.hash(contents)

@@ -31,9 +31,17 @@ package struct TemplateFolder: Sendable {
         case sources
     }
 
+    /// When the files are read for their fingerprints.
+    package enum Fingerprints {
+        /// At once, except for the files that are unchanged since an earlier manifest.
+        case now(reusing: PathMap<NodeFile> = PathMap())
+        /// Only while they are copied. Such a manifest can fill a new folder, but cannot be compared with one.
+        case whileCopying
+    }
+
     /// Loads the configured files, or the built-in template if the default folder does not exist.
     package static func load(_ plan: TemplatePlan, _ layout: Layout) throws(APIError) -> TemplateFolder {
-        try TemplateFolder(plan, list(plan, layout))
+        try TemplateFolder(plan, list(plan, layout), fingerprints: .now())
     }
 
     /// Returns the template as it is on the disk now; nil if no change is of interest. Reads only the changed files.
@@ -47,7 +55,7 @@ package struct TemplateFolder: Sendable {
             listing = now
         }
         if let interest, isCurrent(now, for: interest) { return nil }
-        return try TemplateFolder(plan, now, reusing: copies)
+        return try TemplateFolder(plan, now, fingerprints: .now(reusing: PathMap(copies, by: \.path)))
     }
 
     private static func list(_ plan: TemplatePlan, _ layout: Layout) throws(APIError) -> TemplateListing? {
@@ -60,62 +68,45 @@ package struct TemplateFolder: Sendable {
         return try TemplateListing(plan, in: layout)
     }
 
-    /// - Parameters:
-    ///   - earlier: files whose fingerprints are known.
-    ///   - isCompared: false if the files only fill a new folder, which computes the fingerprints as it copies.
-    package init(
-        _ plan: TemplatePlan,
-        _ listing: TemplateListing?,
-        reusing earlier: [NodeFile] = [],
-        isCompared: Bool = true
-    ) throws(APIError) {
+    package init(_ plan: TemplatePlan, _ listing: TemplateListing?, fingerprints: Fingerprints) throws(APIError) {
         try listing?.requireSources()
-        let listed = listing?.sortedFiles ?? []
-        if let listing, listed.reduce(0, { $0 + ($1.original?.sizeInBytes ?? 0) }) > TemplateListing.maxBytes {
-            throw listing.tooLarge(plan, "\(TemplateListing.maxBytes >> 20) MiB", weight: \.sizeInBytes)
-        }
-        let known = PathMap(earlier, by: \.path)
+        try listing?.requireSizeWithinLimit(plan)
+        var texts = listing == nil && plan == .usual ? DefaultTemplate.files : []
         var copies: [NodeFile] = []
-        var files = listing == nil && plan == .usual ? DefaultTemplate.files : []
-        for var file in listed {
+        for var file in listing?.sortedFiles ?? [] {
             let isText =
                 file.path == NodeTemplate.settingsFile || plan.folder != nil && file.path.hasSuffix(TemplateFile.ending)
             if file.kind == .regular, isText {
-                guard let contents = try Self.read(file) else { continue }
-                files.append(TemplateFile(path: file.path, contents: contents))
+                if let contents = try Self.read(file) {
+                    texts.append(TemplateFile(path: file.path, contents: contents))
+                }
                 continue
             }
             let isData = file.isInitialData || listing?.dataFolders.contains(file.path) == true
-            if !isData, file.kind == .folder {
-                file.record = NodeFile.Record(source: .folder)
-            } else if !isData, file.kind == .regular, !NodeTemplate.isWrittenByNodes(file.path) {
-                file.record = known[file.path].flatMap { $0.original == file.original ? $0.record : nil }
-                if file.record == nil, let contents = isCompared ? try Self.read(file) : [] {
-                    file.record = NodeFile.Record(source: Fingerprint(of: contents))
-                }
-            }
+            if !isData { file.record = try Self.record(of: file, fingerprints) }
             copies.append(file)
         }
         do {
-            template = try NodeTemplate(files: files, besides: copies.filter { $0.kind == .regular }.map(\.path))
+            template = try NodeTemplate(files: texts, besides: copies.filter { $0.kind == .regular }.map(\.path))
         } catch {
             throw APIError(.configuration, Sentence(plan.describe(error)))
-        }
-        // Every node has a `.env` with its own port, even if the template has none.
-        let texts = ([TemplateFile(path: NodeTemplate.settingsFile, contents: [])] + files).map { file in
-            let isReplaced = !NodeTemplate.isWrittenByNodes(file.outputPath)
-            return NodeFile(
-                path: file.outputPath,
-                mode: listing?.files[file.path]?.mode ?? NodeFile.ordinaryMode,
-                record: isReplaced ? NodeFile.Record(source: Fingerprint(of: file.contents)) : nil
-            )
         }
         self.plan = plan
         self.listing = listing
         self.copies = copies
-        self.texts = PathMap(texts, by: \.path)
-        let settings = plan.folder == nil ? files.first?.contents : nil
+        // Every node has a `.env` with its own port, even if the template has none.
+        let all = [TemplateFile(path: NodeTemplate.settingsFile, contents: [])] + texts
+        self.texts = PathMap(all.map { NodeFile(ofText: $0, mode: listing?.files[$0.path]?.mode) }, by: \.path)
+        let settings = plan.folder == nil ? texts.first?.contents : nil
         copiedVariables = Set(DotEnv(settings ?? []).values.keys).subtracting(["PORT"])
+    }
+
+    private static func record(of file: NodeFile, _ fingerprints: Fingerprints) throws(APIError) -> NodeFile.Record? {
+        if file.kind == .folder { return NodeFile.Record(source: .folder) }
+        guard file.kind == .regular, !NodeTemplate.isWrittenByNodes(file.path) else { return file.record }
+        guard case .now(let earlier) = fingerprints else { return NodeFile.Record(source: .pending) }
+        if let known = earlier[file.path], known.original == file.original, let record = known.record { return record }
+        return try read(file).map { NodeFile.Record(source: Fingerprint(of: $0)) }
     }
 
     /// Returns nil if the file was deleted after the listing. The next comparison then reads the template again.
@@ -159,6 +150,14 @@ package struct TemplateFolder: Sendable {
         (texts[path] ?? listing?.files[path])?.mode ?? NodeFile.ordinaryMode
     }
 
+    /// Returns a file whose placeholders an export has filled in.
+    package func file(_ rendered: TemplateFile) -> NodeFile {
+        let text = TemplateFile(path: rendered.path, contents: rendered.contents, isVerbatim: true)
+        var file = NodeFile(ofText: text, mode: mode(of: text.path))
+        file.contents = text.contents
+        return file
+    }
+
     /// Whether the path is a link in every node's folder, or leads through one.
     package func isLinked(_ path: String) -> Bool {
         for case .link(_, let target) in plan.entries where path.isWithin(target) { return true }
@@ -184,5 +183,14 @@ package struct TemplateFolder: Sendable {
         } catch {
             throw APIError(.configuration, Sentence(plan.describe(error)))
         }
+    }
+}
+
+extension NodeFile {
+    /// Creates the entry of the manifest for a file with placeholders. It has no contents yet.
+    fileprivate init(ofText file: TemplateFile, mode: UInt32?) {
+        let isReplaced = !NodeTemplate.isWrittenByNodes(file.outputPath)
+        let record = isReplaced ? Record(source: Fingerprint(of: file.contents)) : nil
+        self.init(path: file.outputPath, mode: mode ?? Self.ordinaryMode, record: record)
     }
 }

@@ -25,6 +25,11 @@ extension TemplateListing {
         )
     }
 
+    func requireSizeWithinLimit(_ plan: TemplatePlan) throws(APIError) {
+        guard files.reduce(0, { $0 + ($1.value.original?.sizeInBytes ?? 0) }) > Self.maxBytes else { return }
+        throw tooLarge(plan, "\(Self.maxBytes >> 20) MiB", weight: \.sizeInBytes)
+    }
+
     /// Throws if an entry leads into a link. Its files would be written into the user's project.
     func requireNothingBehindLinks(in entries: [TemplateEntry]) throws(APIError) {
         var links: [String] = []

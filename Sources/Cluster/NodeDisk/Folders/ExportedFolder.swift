@@ -20,17 +20,24 @@ package struct ExportedFolder {
 
     /// Gives the folder the files of a template, and returns notes for the node's log.
     ///
-    /// - Parameter port: the value of `PORT` in the node's `.env`.
-    package func fill(from plan: TemplatePlan, in project: Layout, origin: TemplateListing.Origin, port: Int?)
-        throws(APIError) -> [String]
-    {
+    /// - Parameters:
+    ///   - texts: the files of a template folder in which the export has filled in the placeholders.
+    ///   - port: the value of `PORT` in the `.env` that a list gives the node.
+    package func fill(
+        from plan: TemplatePlan,
+        in project: Layout,
+        origin: TemplateListing.Origin,
+        texts: [TemplateFile],
+        port: Int?
+    ) throws(APIError) -> [String] {
         let listing = try TemplateListing(plan, in: project, origin: origin)
-        let isNew = try withAPIError(.internalError, "cannot read \(path)", isNew)
-        let template = try TemplateFolder(plan, listing, isCompared: !isNew)
+        let isNew = try withAPIError(.internalError, "cannot fill \(path)", prepare)
+        let template = try TemplateFolder(plan, listing, fingerprints: isNew ? .whileCopying : .now())
         var node = ClusterPlan().node(.first)
         node.port = port ?? node.port
-        // The placeholders of a template folder need the whole cluster.
-        let files = plan.folder == nil ? try template.render(node.values(among: [node])) : template.copies
+        let files =
+            plan.folder == nil
+            ? try template.render(node.values(among: [node])) : template.copies + texts.map(template.file)
         let changes = try withAPIError(.internalError, "cannot fill \(path)") {
             if isNew {
                 try create(files)
@@ -45,19 +52,20 @@ package struct ExportedFolder {
         return listing.omissions + lists.filter { !$1.isEmpty }.map { "\($0): \(ReadableText.few($1))" }
     }
 
-    private func isNew() throws(SystemCallError) -> Bool {
-        if InstalledFiles.exist(in: path) { return false }
-        if try FileInfo.ifExists(at: staging) != nil { return true }
+    /// Completes or discards a first fill that was killed. Returns whether the folder still needs its first files.
+    private func prepare() throws(SystemCallError) -> Bool {
+        if InstalledFiles.exist(in: staging) { try moveStagedFiles() } else { try Tree.deleteAny(staging) }
         return try Directory.list(path).allSatisfy { $0 == "lost+found" }
     }
 
     private func create(_ files: [NodeFile]) throws(SystemCallError) {
-        if !InstalledFiles.exist(in: staging) {
-            try Tree.deleteAny(staging)
-            try Directory.create(staging, mode: 0o700)
-            try InstalledFiles.fill(staging, with: files)
-            try File.open(path, .folder).synchroniseFileSystem()
-        }
+        try Directory.create(staging, mode: 0o700)
+        try InstalledFiles.fill(staging, with: files)
+        try moveStagedFiles()
+    }
+
+    private func moveStagedFiles() throws(SystemCallError) {
+        try File.open(path, .folder).synchroniseFileSystem()
         let record = NodeTemplate.filesRecord
         for name in try Directory.list(staging).filter({ $0 != record }) + [record] {
             let place = "\(path)/\(name)"
@@ -68,7 +76,7 @@ package struct ExportedFolder {
 
     private func update(to files: [NodeFile], _ rules: FileChanges.Rules) throws -> FileChanges {
         if !InstalledFiles.exist(in: path) { try recordGivenCopies(of: files) }
-        for leftover in [staging, givenCopies] { try Tree.deleteAny(leftover) }
+        try Tree.deleteAny(givenCopies)
         let changes = try FileChanges(in: path, to: files, rules) { _ in files }
         if changes.isEmpty { return changes }
         try changes.apply(to: path)

@@ -80,8 +80,7 @@ extension FileChanges {
 
     /// Whether only deleted files are in the way, because a file of the template has become a folder or the reverse.
     private static func isMadeRoomFor(_ path: String, in folder: String, by deleted: PathMap<String>) -> Bool {
-        File.ancestry(of: "/\(path)").contains { deleted[String(Substring($0.utf8.dropFirst()))] != nil }
-            || isEmptied(path, in: folder, by: deleted)
+        deleted.hasEntry(atOrAbove: path) || isEmptied(path, in: folder, by: deleted)
     }
 
     /// Whether a path is a folder in which only empty folders remain after the deletion.

@@ -10,8 +10,6 @@ import Posix
 /// the folders once, and then only checks the files that it has found.
 struct DeclaredSources {
     private static let maxAgeOfListing: Duration = .seconds(1)
-    /// A folder that has changed this recently may change again without getting a new time.
-    private static let clockGrainMilliseconds: Int64 = 20
 
     /// The files outside the nodes' folders.
     private(set) var inputs: [InputName: ProgramInputs.Input] = [:]
@@ -26,9 +24,9 @@ struct DeclaredSources {
     mutating func refresh(_ patterns: [String], at now: Instant, _ facts: FileFacts) {
         guard exchange(&checkedAt, with: now) != now, !isUnchanged(at: now) else { return }
         let layout = facts.layout
-        let settled = Timestamp.now().milliseconds - Self.clockGrainMilliseconds
+        let settled = FileInfo.latestSettledMilliseconds
         let earlier = exchange(&tree, with: SourceTree(SourcePatterns(patterns, in: layout.directory)))
-        folders = tree.folders.map { ($0, Self.info(of: $0)) }
+        folders = tree.folders.map { ($0, FileInfo.ofTarget(at: $0)) }
         listedAt = folders.allSatisfy { $0.info?.modifiedMilliseconds ?? 0 < settled } ? now : nil
         pathsInNodes = tree.files.keys.filter(layout.isInNodeFolder)
         for path in tree.changes(since: earlier) where !layout.isInNodeFolder(path) {
@@ -40,8 +38,7 @@ struct DeclaredSources {
 
     private func isUnchanged(at now: Instant) -> Bool {
         guard let listedAt, now - listedAt < Self.maxAgeOfListing else { return false }
-        return folders.allSatisfy { Self.info(of: $0) == $1 } && tree.files.allSatisfy { Self.info(of: $0) == $1 }
+        return folders.allSatisfy { FileInfo.ofTarget(at: $0) == $1 }
+            && tree.files.allSatisfy { FileInfo.ofTarget(at: $0) == $1 }
     }
-
-    private static func info(of path: String) -> FileInfo? { try? FileInfo(at: path, followingLinks: true) }
 }

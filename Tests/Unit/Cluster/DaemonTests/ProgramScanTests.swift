@@ -17,7 +17,11 @@ import Testing
                 try File.create(layout.path(of: path), with: Array(text.utf8))
             }
             let plan = try ClusterPlan.parse("worker: {command: \(command)}", file: "cluster.yaml", variables: [:])
-            let scan = ProgramScan(layout, Templates([try TemplateFolder(.usual, nil)], layout), try EventLoop())
+            let scan = ProgramScan(
+                layout,
+                Templates([try TemplateFolder(.usual, nil, fingerprints: .now())], layout),
+                try EventLoop()
+            )
             names = scan.inputs(of: plan.node(1), environment: ["PATH": "/nonexistent", "A": "1"]).all.filter(
                 \.value.state.exists
             ).keys.map(\.text).sorted()

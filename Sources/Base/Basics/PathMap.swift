@@ -1,19 +1,25 @@
 /// A dictionary whose keys are paths, which are compared byte by byte.
 ///
 /// To Swift, `é` and `e` with a combining accent are the same `String`. To Linux, they are the names of two files.
+/// A template has thousands of paths, so the look-ups are inlinable, and other modules get specialised code.
+@usableFromInline
 package struct PathMap<Value>: Sequence {
-    private struct Key: Hashable {
-        let path: String
+    @usableFromInline struct Key: Hashable, Sendable {
+        @usableFromInline let path: String
 
-        static func == (left: Key, right: Key) -> Bool { left.path.utf8.elementsEqual(right.path.utf8) }
+        @inlinable init(path: String) { self.path = path }
 
-        func hash(into hasher: inout Hasher) {
+        @usableFromInline static func == (left: Key, right: Key) -> Bool {
+            left.path.utf8.elementsEqual(right.path.utf8)
+        }
+
+        @usableFromInline func hash(into hasher: inout Hasher) {
             var path = path
             path.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
         }
     }
 
-    private var storage: [Key: Value] = [:]
+    @usableFromInline var storage: [Key: Value] = [:]
 
     package init() {}
 
@@ -21,7 +27,7 @@ package struct PathMap<Value>: Sequence {
         for value in values { self[path(value)] = value }
     }
 
-    package subscript(path: String) -> Value? {
+    @inlinable package subscript(path: String) -> Value? {
         get { storage[Key(path: path)] }
         set { storage[Key(path: path)] = newValue }
     }
@@ -35,7 +41,7 @@ package struct PathMap<Value>: Sequence {
         return self[path] != nil || slashes.contains { self[String(Substring(path.utf8[..<$0]))] != nil }
     }
 
-    package func makeIterator() -> some IteratorProtocol<(path: String, value: Value)> {
+    @inlinable package func makeIterator() -> some IteratorProtocol<(path: String, value: Value)> {
         storage.lazy.map { (path: $0.key.path, value: $0.value) }.makeIterator()
     }
 }

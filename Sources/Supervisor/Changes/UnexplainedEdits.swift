@@ -25,8 +25,8 @@ struct UnexplainedEdits {
         var doubt =
             record.exists
             ? nil
-            : "Deleted files could not be detected this time, because the supervisor had not yet recorded "
-                + "which files your project has"
+            : "The supervisor had not yet recorded which files your project has, so it could notice a deleted file "
+                + "only if a node is known to use it"
         if project.tree.isCut {
             doubt =
                 "The folder \(project.root) is too large to be searched; list the files that the nodes use under "

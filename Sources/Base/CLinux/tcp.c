@@ -27,25 +27,18 @@ static int read_answer(int netlink, struct inet_diag_msg *found) {
     return 0;
 }
 
-// Returns the socket of this thread. Opening one for each question would slow the forming of a full mesh by a tenth.
-static int own_netlink(void) {
-    static _Thread_local int netlink = -1;
-    static _Thread_local pid_t owner;
-    // After a fork, the socket would share its answers with the parent, and the child may have closed it.
-    pid_t process = getpid();
-    if (netlink < 0 || owner != process) netlink = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    owner = process;
-    return netlink;
-}
-
 static int ask(struct inet_diag_req_v2 wanted, struct inet_diag_msg *found) {
     struct {
         struct nlmsghdr header;
         struct inet_diag_req_v2 wanted;
     } request = {{.nlmsg_len = sizeof request, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST}, wanted};
-    int netlink = own_netlink();
-    if (netlink < 0 || send(netlink, &request, sizeof request, 0) < 0) return -1;
-    return read_answer(netlink, found);
+    int netlink = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    if (netlink < 0) return -1;
+    int result = send(netlink, &request, sizeof request, 0) < 0 ? -1 : read_answer(netlink, found);
+    int code = errno;
+    close(netlink);
+    errno = code;
+    return result;
 }
 
 // Fills in one end of the pair of addresses that identifies a socket.

@@ -46,7 +46,8 @@ def test_what_is_mounted_in_a_nodes_folder_is_left(tmp_path: Path, verb: str) ->
         mkdir node-2/data; mount --bind own node-2/data
         echo; echo "=== delete"; supervisor {verb}; echo "exit code $?"
         cat own/thesis
-        umount node-2/data
+        # The process that syncs new folders may still have this one open.
+        umount --lazy node-2/data
         echo "=== delete again"; supervisor up 2; supervisor down --volumes; echo "exit code $?"
         ls -A
         """,

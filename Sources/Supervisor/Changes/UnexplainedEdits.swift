@@ -25,8 +25,8 @@ struct UnexplainedEdits {
         var doubt =
             record.exists
             ? nil
-            : "The supervisor had not yet recorded which files your project has, so it could notice a deleted file "
-                + "only if a node is known to use it"
+            : "The supervisor has no earlier list of your project's files. So it has checked for deletions only "
+                + "among the files that the nodes are known to use"
         if project.tree.isCut {
             doubt =
                 "The folder \(project.root) is too large to be searched; list the files that the nodes use under "

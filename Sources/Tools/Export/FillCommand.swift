@@ -37,7 +37,7 @@ package struct FillCommand: Equatable, Sendable {
     /// put a pod's name or a secret into a variable.
     package static func variable(ofText index: Int) -> String { "TEMPLATE_FILE_\(index + 1)" }
 
-    /// Whether a file with placeholders is passed in a variable. The settings of `.env` become variables of their own.
+    /// Whether a rendered file fits into an environment variable. False for `.env`, whose settings are exported singly.
     static func canPass(_ file: TemplateFile) -> Bool {
         file.path != NodeTemplate.settingsFile && file.contents.count <= maxTextBytes && !file.contents.contains(0)
     }

@@ -54,8 +54,8 @@ struct KubernetesManifest {
         throws(Failure)
     {
         var sets = sets.filter { !$0.isJob }
-        // Version 0.29.0 chose the set names as if there were three nodes. If node-1 differed from the other two, even
-        // a cluster of one node got the volume `data-node-b-1`.
+        // A cluster of one node that 0.29.0 has deployed may have its data in `data-node-b-1`. That version named the
+        // StatefulSets as if there were three nodes, so repeat its grouping to detect this case.
         if plan.nodes == 1, plan.roles.isEmpty {
             var grown = plan
             grown.nodes = 3

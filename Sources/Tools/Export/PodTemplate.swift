@@ -86,8 +86,8 @@ struct PodTemplate {
         return all.isEmpty ? [] : ["volumes:"] + all
     }
 
-    /// ReadWriteOnce lets two pods on one machine mount the same volume. When a node moves to another StatefulSet, this
-    /// rule keeps its new pod off that machine until the old pod is gone.
+    /// ReadWriteOnce lets two pods on one machine mount the same volume. This anti-affinity rule keeps a node's
+    /// old and new pod from running at once when the node moves to another StatefulSet.
     private var affinity: [String] {
         if self.set.claim == nil { return [] }
         let labels = "\(instance)\(node.roleLabel(in: cluster)), apps.kubernetes.io/pod-index: \"\(node.ordinal)\""

@@ -5,8 +5,8 @@ import ControlAPI
 
 /// The volumes that a deployment on Kubernetes already has.
 ///
-/// Kubernetes names a volume claim after the StatefulSet that created it, as in `data-node-b-4`. The export cannot derive
-/// a node's earlier StatefulSet from cluster.yaml, so the user has to pass the names of the claims.
+/// Kubernetes names a volume claim after the StatefulSet that created it, as in `data-node-b-4`. cluster.yaml does not
+/// say which StatefulSet a node was deployed in, so the user passes the existing claims with `--volumes`.
 struct VolumeClaims {
     static let none = VolumeClaims()
     static let optionWithNames = "--volumes \"$(kubectl get pvc --output name)\""

@@ -55,7 +55,6 @@ extension InterceptedCall {
         }
     }
 
-    /// Returns the destination path of a rename.
     package func newPathOfRename() throws(SystemCallError) -> String {
         try path(in: readOpening(ofNewName: true))
     }

@@ -14,7 +14,7 @@ package struct NodeFile: Equatable, Sendable {
     package struct Original: Equatable, Sendable {
         package let path: String
         package let sizeInBytes: Int64
-        /// The inode, mtime and ctime, which are compared to detect an edit.
+        /// The inode, mtime and ctime. At least one of them changes when the file is edited.
         private let stamp: SIMD3<Int64>
 
         package init(path: String, sizeInBytes: Int64, stamp: SIMD3<Int64>) {

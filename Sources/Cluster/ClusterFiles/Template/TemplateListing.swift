@@ -85,7 +85,7 @@ package struct TemplateListing: Sendable {
 
     // MARK: Copying
 
-    /// Adds the files of one entry. Returns the entry's target in the form that ``entriesForImage`` needs.
+    /// Adds the files that one entry copies. Returns the target, with a final slash if files are copied into it by name.
     private mutating func copy(_ source: String, to target: String, _ search: TemplateSearch) throws(APIError) -> String
     {
         let path = File.normalised(search.layout.path(of: source))
